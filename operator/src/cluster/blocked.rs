@@ -26,63 +26,63 @@ use crate::condition::Health;
 /// the running nodes.
 pub(super) async fn report(
     context: &Context,
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Admitted,
     state: &mut ClusterState,
     earlier: StepFailures,
 ) -> Result<Next, Error> {
     let causes = state.holds.problem().into_iter().chain(earlier.non_blocking);
     let cause = causes.reduce(Health::or_failure).unwrap_or_else(Health::last_known);
-    let key = key_of(resource);
+    let key = key_of(cluster);
     // The cause may be a foreign object or a Secret, which are not watched.
     context.cache.invalidate(&key);
     // A restored KafkaCluster has running nodes, but no status.
     let is_running = state.observed.has_any_nodes(spec) && formed_before(&state.observed);
     if !state.remembered.quorum_formed && !is_running {
-        let mut status = resource.status.clone().unwrap_or_default();
+        let mut status = cluster.status.clone().unwrap_or_default();
         if state.holds.has(Held::Bucket) {
             status.tiered_storage.get_or_insert_default();
         }
-        return store(context, resource, status, &Health::last_known().with_failure(cause)).await;
+        return store(context, cluster, status, &Health::last_known().with_failure(cause)).await;
     }
     let admin = context.admins.get(&key);
     query_brokers(&admin, spec, state).await;
-    state.released_hold = Box::pin(release_clients(context, resource, spec, state)).await;
+    state.released_hold = Box::pin(release_clients(context, cluster, spec, state)).await;
     state.healing = context.cordoned.get();
     let target = spec.as_observed(state);
     let budget = objects::budget_change(&target, &target.budget, &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
-    execute(context, resource, &steps, spec, &state.observed).await?;
-    let (status, mut health) = availability(resource, spec, state);
+    execute(context, cluster, &steps, spec, &state.observed).await?;
+    let (status, mut health) = availability(cluster, spec, state);
     health.unobserved = health.unobserved.map(|_| admin.unresponsive_for());
     let problem = (!health.ready.0).then(|| format!("; {}", health.message));
     let mut health = health.with_failure(cause);
     health.message.extend(problem);
     let health = status::drains::explain(health, &target, state);
-    store(context, resource, status, &health).await
+    store(context, cluster, status, &health).await
 }
 
 pub(super) async fn hibernate(
     context: &Context,
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Admitted,
     state: &ClusterState,
     earlier: StepFailures,
 ) -> Result<Next, Error> {
     update_ca_owner(&context.client, spec).await?;
-    Box::pin(image::discard(context, resource, spec, &state.observed)).await?;
+    Box::pin(image::discard(context, cluster, spec, &state.observed)).await?;
     let steps = hibernation::steps(spec, &state.observed);
-    let failures = execute(context, resource, &steps, spec, &state.observed).await?.or(earlier);
+    let failures = execute(context, cluster, &steps, spec, &state.observed).await?.or(earlier);
     let failures =
         failures.blocking.into_iter().chain(failures.non_blocking).chain(state.holds.problem());
     let health = failures.fold(hibernation::health(&state.observed), Health::or_failure);
-    let status = KafkaClusterStatus { plan: None, ..availability(resource, spec, state).0 };
-    store(context, resource, status, &health).await
+    let status = KafkaClusterStatus { plan: None, ..availability(cluster, spec, state).0 };
+    store(context, cluster, status, &health).await
 }
 
 /// Updates the parts of the stored status that do not depend on the spec.
 fn availability(
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Admitted,
     state: &ClusterState,
 ) -> (KafkaClusterStatus, Health) {
@@ -90,7 +90,7 @@ fn availability(
     let inputs =
         StatusInputs { observed, nodes: &nodes(&target, observed), live: state.live.as_ref() };
     let now = status::status(&target, &inputs);
-    let mut status = resource.status.clone().unwrap_or_default();
+    let mut status = cluster.status.clone().unwrap_or_default();
     for pool in &mut status.node_pools {
         if let Some(now) = now.node_pools.iter().find(|it| it.name == pool.name) {
             (pool.replicas, pool.ready_replicas, pool.updated_replicas) =
@@ -106,12 +106,11 @@ fn availability(
 
 async fn store(
     context: &Context,
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     status: KafkaClusterStatus,
     health: &Health,
 ) -> Result<Next, Error> {
-    store_status(context, resource, status, health).await?;
-    let unchanged =
-        context.admins.unchanged_for(&key_of(resource), &health.message, Instant::now());
+    store_status(context, cluster, status, health).await?;
+    let unchanged = context.admins.unchanged_for(&key_of(cluster), &health.message, Instant::now());
     Ok(Next::requeue(with_backoff(REQUEUE_WAITING, unchanged)))
 }

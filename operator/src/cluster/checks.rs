@@ -70,7 +70,7 @@ pub(super) async fn check_and_admit(
 /// Fails if an API request fails with a retriable error.
 pub(super) async fn issue_first_certificates(
     context: &Context,
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     admitted: &Admitted,
     state: &mut ClusterState,
 ) -> Result<(), Error> {
@@ -79,10 +79,10 @@ pub(super) async fn issue_first_certificates(
     if state.lacks_certificates || progress(state.live.as_ref()) == progress(None) {
         return Ok(());
     }
-    let result = reconcile_certificates(context, resource, spec, state).await?;
+    let result = reconcile_certificates(context, cluster, spec, state).await?;
     record(&result, state);
     let conflict = result.conflict.filter(|_| !state.holds.has(Held::Secrets));
-    let health = conflict.map(|it| it.health(resource, state.observed.at));
+    let health = conflict.map(|it| it.health(cluster, state.observed.at));
     state.holds.extend(health.map(|it| Hold::problem(Held::Secrets, it)));
     Ok(())
 }
@@ -90,11 +90,11 @@ pub(super) async fn issue_first_certificates(
 /// Issues and renews node certificates, and publishes certificate warnings.
 async fn reconcile_certificates(
     context: &Context,
-    resource: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Spec,
     state: &ClusterState,
 ) -> Result<CertificateResult, Error> {
-    let (key, observed) = (key_of(resource), &state.observed);
+    let (key, observed) = (key_of(cluster), &state.observed);
     let (client, connections) = (&context.client, context.admins.connections());
     let now = observed.at.as_second();
     let progress = progress(spec, observed, state.live.as_ref());
@@ -113,7 +113,7 @@ async fn reconcile_certificates(
         result => result,
     };
     for (reason, note) in context.certificates.notices(&key) {
-        context.events.publish(resource, EventType::Warning, reason, &note).await;
+        context.events.publish(cluster, EventType::Warning, reason, &note).await;
     }
     Ok(CertificateResult {
         is_stale: result.is_err(),

@@ -150,7 +150,7 @@ pub(crate) enum Conflict {
 
 impl Conflict {
     /// A missing Secret stalls only after a grace period, because it may be applied later.
-    pub(crate) fn health(&self, resource: &KafkaCluster, now: Timestamp) -> Health {
+    pub(crate) fn health(&self, cluster: &KafkaCluster, now: Timestamp) -> Health {
         let stalled = Health::stalled(self.reason(), self.to_string());
         let is_missing = match self {
             Self::Certificate { why, .. }
@@ -160,7 +160,7 @@ impl Conflict {
             _ => false,
         };
         if is_missing {
-            stalled.with_grace(resource.status.as_ref().map_or(&[], |it| &it.conditions), now)
+            stalled.with_grace(cluster.status.as_ref().map_or(&[], |it| &it.conditions), now)
         } else {
             stalled
         }

@@ -96,7 +96,7 @@ fn topic_changes(
 ) -> impl Stream<Item = ObjectRef<KafkaCluster>> + use<> {
     let keys = context.admins.connections().requirements().subscribe();
     keys.map(|key| ObjectRef::new(&key.cluster).within(&key.namespace))
-        .filter(move |cluster| std::future::ready(clusters.get(cluster).is_some()))
+        .filter(move |reference| std::future::ready(clusters.get(reference).is_some()))
 }
 
 /// Yields the clusters whose KafkaClusterLinks changed, which can affect their egress rules.
@@ -135,8 +135,7 @@ fn cluster_mapper(
 ) -> impl Fn(Metadata) -> Option<ObjectRef<KafkaCluster>> + use<> {
     let context = Arc::clone(context);
     move |object| {
-        let cluster = cluster_of(&object)?;
-        let (namespace, name) = (object.namespace()?, cluster.to_owned());
+        let (namespace, name) = (object.namespace()?, cluster_of(&object)?.to_owned());
         context
             .cache
             .invalidate(&ClusterKey { namespace: namespace.clone(), cluster: name.clone() });

@@ -89,11 +89,11 @@ pub(crate) fn draft(spec: &Spec) -> Target {
 }
 
 pub(super) fn validate(
-    raw: &KafkaCluster,
+    cluster: &KafkaCluster,
     id: &str,
     defaults: &Defaults,
 ) -> Result<Spec, SpecError> {
-    let spec = parse(raw, id, defaults)?;
+    let spec = parse(cluster, id, defaults)?;
     check(&spec).map(|()| spec)
 }
 
@@ -114,10 +114,10 @@ pub(crate) fn dedicated_controller_cluster() -> Target {
     })
 }
 
-/// The Kubernetes state of a running `cluster`.
-pub(crate) fn running(cluster: &Target) -> Observed {
+/// The Kubernetes state of a running `target`.
+pub(crate) fn running(target: &Target) -> Observed {
     let mut observed = Observed::default();
-    for rendered in build(cluster) {
+    for rendered in build(target) {
         let mut value = rendered.value.clone();
         if rendered.api.kind == "StatefulSet" {
             let mut set: StatefulSet = serde_json::from_value(value.clone()).unwrap();
@@ -136,7 +136,7 @@ pub(crate) fn running(cluster: &Target) -> Observed {
         value["metadata"]["resourceVersion"] = json!("1");
         observed.objects.insert((rendered.api.kind.clone(), rendered.name.clone()), value);
     }
-    for (id, pool) in cluster.nodes() {
+    for (id, pool) in target.nodes() {
         observed.pods.insert(pool.pod(id), pod(&pool.pod(id), "one"));
     }
     observed.claims.insert("data-events-brokers-0".to_owned(), claim("1Gi"));

@@ -191,12 +191,12 @@ fn trimmed<K: Resource>(mut object: K) -> K {
 /// Fails if an API request fails.
 pub(super) async fn mark_converged(
     client: &Client,
-    target: &DesiredState,
+    desired: &DesiredState,
     observed: &mut Observed,
 ) -> kube::Result<()> {
-    for rendered in &target.objects {
+    for rendered in &desired.objects {
         let Some(live) = observed.object(rendered) else { continue };
-        let namespace = &target.cluster.namespace;
+        let namespace = &desired.target.namespace;
         let api = Api::namespaced_with(client.clone(), namespace, &rendered.api);
         if has_drifted(rendered, live) && !apply::would_change(&api, rendered, live).await? {
             observed.converged.insert((rendered.api.kind.clone(), rendered.name.clone()));

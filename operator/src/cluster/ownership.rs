@@ -14,13 +14,9 @@ use crate::k8s::ownership::{Owner, controller_of};
 /// # Errors
 ///
 /// Fails if the cluster does not own the object, or the metadata cannot be parsed.
-pub(super) fn check_owner(
-    cluster: &Spec,
-    title: &str,
-    live: &Value,
-) -> Result<ObjectMeta, Conflict> {
+pub(super) fn check_owner(spec: &Spec, title: &str, live: &Value) -> Result<ObjectMeta, Conflict> {
     let metadata = ObjectMeta::deserialize(&live["metadata"]).unwrap_or_default();
-    if is_ours(&metadata, &cluster.name, Some(&cluster.owner.uid)) {
+    if is_ours(&metadata, &spec.name, Some(&spec.owner.uid)) {
         return Ok(metadata);
     }
     let owner = controller_of(&metadata).map_or_else(
@@ -44,12 +40,12 @@ mod tests {
 
     use super::*;
 
-    fn is_of_events(owners: &Value, managed_by: &str, cluster: &str) -> bool {
+    fn is_of_events(owners: &Value, managed_by: &str, name: &str) -> bool {
         let object = json!({
             "ownerReferences": owners,
             "labels": {
                 "app.kubernetes.io/managed-by": managed_by,
-                "kafka.barnabas.dev/cluster": cluster,
+                "kafka.barnabas.dev/cluster": name,
             },
         });
         is_ours(&serde_json::from_value(object).unwrap(), "events", Some("one"))

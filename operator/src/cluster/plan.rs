@@ -75,29 +75,29 @@ pub(crate) struct ClusterPlan {
 
 /// Plans the steps towards the desired state.
 #[must_use]
-pub(crate) fn plan(target: &DesiredState, state: &ClusterState) -> ClusterPlan {
-    let (cluster, observed, live) = (&target.cluster, &state.observed, state.live.as_ref());
-    let mut nodes = nodes(cluster, observed);
-    racks::mark_outdated(&mut nodes, cluster, observed, live);
-    addresses::mark_outdated(&mut nodes, cluster, observed);
+pub(crate) fn plan(desired: &DesiredState, state: &ClusterState) -> ClusterPlan {
+    let (target, observed, live) = (&desired.target, &state.observed, state.live.as_ref());
+    let mut nodes = nodes(target, observed);
+    racks::mark_outdated(&mut nodes, target, observed, live);
+    addresses::mark_outdated(&mut nodes, target, observed);
     let mut is_complete = false;
-    let (proposals, next, conflict) = match object_changes(target, state) {
+    let (proposals, next, conflict) = match object_changes(desired, state) {
         Ok(changes) => {
             is_complete = live.is_some_and(|live| live.quorum.leader.is_some())
-                && restarts::unsettled_pools(cluster, observed, &changes).is_empty();
-            let (proposals, next) = proposals(target, state, &nodes, changes);
+                && restarts::unsettled_pools(target, observed, &changes).is_empty();
+            let (proposals, next) = proposals(desired, state, &nodes, changes);
             (proposals, next, None)
         }
         // An exemption from the budget must not outlive its cause.
         Err(conflict) => {
-            let budget = objects::budget_change(cluster, &cluster.budget, observed);
+            let budget = objects::budget_change(target, &target.budget, observed);
             let proposal = Proposal::housekeeping(budget.map(PlanStep::Kubernetes));
             (vec![proposal], RollAction::Done, Some(conflict))
         }
     };
-    let review = maintenance::review(cluster, state, &proposals, is_complete);
+    let review = maintenance::review(target, state, &proposals, is_complete);
     let mut schedule = schedule(&proposals, review.hold.is_some());
-    budget::close_for_steps(&mut schedule, cluster, state);
+    budget::close_for_steps(&mut schedule, target, state);
     let next = restarts::as_scheduled(next, &schedule.steps, review.hold.is_some());
     ClusterPlan { steps: schedule.steps, next, conflict, nodes, started: schedule.started, review }
 }
@@ -105,63 +105,63 @@ pub(crate) fn plan(target: &DesiredState, state: &ClusterState) -> ClusterPlan {
 /// Returns the changes to Kubernetes objects. Fails if an object of the same name has another
 /// owner, or the PVCs belong to another cluster.
 fn object_changes(
-    target: &DesiredState,
+    desired: &DesiredState,
     state: &ClusterState,
 ) -> Result<Vec<KubeAction>, Conflict> {
-    let (cluster, observed) = (&target.cluster, &state.observed);
-    quorum::check_not_moved(cluster, observed)?;
-    let mut actions = objects::changes(cluster, &target.objects, observed)?;
-    actions.extend(racks::rack_actions(cluster, observed));
-    actions.extend(addresses::address_actions(cluster, observed));
-    actions.extend(quorum::marks(cluster, observed, state.live.as_ref()));
+    let (target, observed) = (&desired.target, &state.observed);
+    quorum::check_not_moved(target, observed)?;
+    let mut actions = objects::changes(target, &desired.objects, observed)?;
+    actions.extend(racks::rack_actions(target, observed));
+    actions.extend(addresses::address_actions(target, observed));
+    actions.extend(quorum::marks(target, observed, state.live.as_ref()));
     Ok(actions)
 }
 
 /// Collects every feature's proposals, and the next action of the rolling update.
 fn proposals(
-    target: &DesiredState,
+    desired: &DesiredState,
     state: &ClusterState,
     nodes: &[Node],
     changes: Vec<KubeAction>,
 ) -> (Vec<Proposal>, RollAction) {
-    let (cluster, observed, live) = (&target.cluster, &state.observed, state.live.as_ref());
-    let unsettled = restarts::unsettled_pools(cluster, observed, &changes);
+    let (target, observed, live) = (&desired.target, &state.observed, state.live.as_ref());
+    let unsettled = restarts::unsettled_pools(target, observed, &changes);
     let mut all = vec![Proposal::housekeeping(changes.into_iter().map(PlanStep::Kubernetes))];
 
-    all.push(min_isr::propose(cluster, live));
-    all.push(dynamic_config::propose(cluster, state, unsettled.is_empty()));
-    all.push(metadata_version::propose(cluster, nodes, live, unsettled.is_empty()));
-    all.push(Proposal::housekeeping(extensions::step(cluster, nodes, live, unsettled.is_empty())));
+    all.push(min_isr::propose(target, live));
+    all.push(dynamic_config::propose(target, state, unsettled.is_empty()));
+    all.push(metadata_version::propose(target, nodes, live, unsettled.is_empty()));
+    all.push(Proposal::housekeeping(extensions::step(target, nodes, live, unsettled.is_empty())));
 
-    let quotas = quotas::request(cluster, live).or_else(|| quotas::exemption(cluster, live));
+    let quotas = quotas::request(target, live).or_else(|| quotas::exemption(target, live));
     all.push(Proposal::housekeeping(quotas.map(PlanStep::Kafka)));
-    all.extend(healing::propose(cluster, state));
-    let leaving = cordon::admitted(cluster, state);
-    all.push(Proposal::housekeeping(cordon::steps(cluster, &leaving, observed, live)));
+    all.extend(healing::propose(target, state));
+    let leaving = cordon::admitted(target, state);
+    all.push(Proposal::housekeeping(cordon::steps(target, &leaving, observed, live)));
 
-    let (roll, mut next) = restarts::propose(cluster, state, nodes, &unsettled);
+    let (roll, mut next) = restarts::propose(target, state, nodes, &unsettled);
     all.push(roll);
     all.push(Proposal { actions: state.holds.actions(), ..Proposal::idle(Operation::Roll) });
 
     let mut voter_change = VoterChange::Nothing;
     if unsettled.is_empty() {
-        voter_change = voters::next(cluster, nodes, live);
-        all.push(Proposal::housekeeping(removal::clean_up(cluster, state)));
+        voter_change = voters::next(target, nodes, live);
+        all.push(Proposal::housekeeping(removal::clean_up(target, state)));
     }
-    all.push(voters::propose(cluster, live, voter_change, &mut next));
-    all.push(removal::propose(cluster));
+    all.push(voters::propose(target, live, voter_change, &mut next));
+    all.push(removal::propose(target));
 
-    all.extend(moves::propose(cluster, state));
+    all.extend(moves::propose(target, state));
 
     (all, next)
 }
 
-/// Plans for `cluster` as it is, without the adjustments of [`desired::desired_state`].
+/// Plans for `target` as it is, without the adjustments of [`desired::desired_state`].
 #[cfg(test)]
-pub(crate) fn steps_for(cluster: &super::target::Target, state: &ClusterState) -> Vec<PlanStep> {
+pub(crate) fn steps_for(target: &super::target::Target, state: &ClusterState) -> Vec<PlanStep> {
     let blank = desired::desired_state(&super::fixtures::spec(|_| {}), &ClusterState::default());
-    let objects = super::resources::build(cluster);
-    let plan = plan(&DesiredState { cluster: cluster.clone(), objects, ..blank.unwrap() }, state);
+    let objects = super::resources::build(target);
+    let plan = plan(&DesiredState { target: target.clone(), objects, ..blank.unwrap() }, state);
     assert_eq!(plan.conflict, None);
     plan.steps
 }

@@ -33,24 +33,24 @@ use crate::k8s::apply::{apply_object, delete};
 /// Fails if an API request fails with a retriable error.
 pub(super) async fn check_bucket(
     client: &Client,
-    raw: &KafkaCluster,
-    cluster: &Spec,
+    cluster: &KafkaCluster,
+    spec: &Spec,
     history: &History,
     observed: &Observed,
 ) -> kube::Result<Option<Health>> {
-    let phase = bucket::phase(raw);
-    Ok(match (&cluster.bucket, history.checked_bucket(cluster)) {
+    let phase = bucket::phase(cluster);
+    Ok(match (&spec.bucket, history.checked_bucket(spec)) {
         (Some(new), Some(old)) if new.storage.url != old.storage.url => {
             let url = &old.storage.url;
             Some(failed(&format!("the brokers already use {url}: restore tieredStorage.url")))
         }
         (Some(new), old) if old.is_none_or(|old| !old.has_same_spec(new)) => {
-            let mut subject = Box::new(cluster.clone());
+            let mut subject = Box::new(spec.clone());
             if let Some(bucket) = subject.bucket.as_mut() {
                 // The source may be gone once it is not needed.
                 bucket.source.take_if(|_| phase >= RestorePhase::Independent);
             }
-            subject.account_annotations = cluster.annotations_with(old);
+            subject.account_annotations = spec.annotations_with(old);
             match check(client, &subject, observed).await {
                 Err(kube::Error::Api(status)) if is_final(status.code) => {
                     Some(failed(&format!("Kubernetes rejected the check: {}", status.message)))
@@ -59,48 +59,44 @@ pub(super) async fn check_bucket(
             }
         }
         _ => {
-            for (api, name) in bucket_check::names(cluster) {
-                remove(client, cluster, observed, &api, &name).await?;
+            for (api, name) in bucket_check::names(spec) {
+                remove(client, spec, observed, &api, &name).await?;
             }
             None
         }
     })
 }
 
-/// Advances the check of `cluster.bucket`. Returns `None` once it has passed.
-async fn check(
-    client: &Client,
-    cluster: &Spec,
-    observed: &Observed,
-) -> kube::Result<Option<Health>> {
-    let versions = match secret_versions(client, cluster).await? {
+/// Advances the check of `spec.bucket`. Returns `None` once it has passed.
+async fn check(client: &Client, spec: &Spec, observed: &Observed) -> kube::Result<Option<Health>> {
+    let versions = match secret_versions(client, spec).await? {
         Ok(versions) => versions,
         Err(cause) => return Ok(Some(failed(&cause))),
     };
-    let objects = bucket_check::build(&Target::initial(cluster), &observed.egress, &versions);
-    match decision::next(cluster, objects, observed) {
+    let objects = bucket_check::build(&Target::initial(spec), &observed.egress, &versions);
+    match decision::next(spec, objects, observed) {
         CheckStep::Apply(objects) => {
             for object in &objects {
-                apply_object(client, &cluster.namespace, object).await?;
+                apply_object(client, &spec.namespace, object).await?;
             }
         }
-        CheckStep::Delete(pod) => remove(client, cluster, observed, &pod.api, &pod.name).await?,
+        CheckStep::Delete(pod) => remove(client, spec, observed, &pod.api, &pod.name).await?,
         CheckStep::Conflict(health) => return Ok(Some(health)),
         CheckStep::Running => {}
         CheckStep::Failed(cause) => return Ok(Some(failed(&cause))),
-        CheckStep::Accept if observed.has_any_nodes(cluster) => return Ok(None),
+        CheckStep::Accept if observed.has_any_nodes(spec) => return Ok(None),
         CheckStep::Accept => {
-            return Ok(ca_keys::restore(client, cluster).await?.err().map(|cause| failed(&cause)));
+            return Ok(ca_keys::restore(client, spec).await?.err().map(|cause| failed(&cause)));
         }
     }
-    Ok(Some(decision::running(cluster)))
+    Ok(Some(decision::running(spec)))
 }
 
 /// Returns the resource versions of the Secrets that the spec names, or what is missing.
-async fn secret_versions(client: &Client, cluster: &Spec) -> kube::Result<Result<String, String>> {
-    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+async fn secret_versions(client: &Client, spec: &Spec) -> kube::Result<Result<String, String>> {
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let mut versions = Vec::new();
-    for mounted in cluster.bucket.as_deref().map(user_secrets).unwrap_or_default() {
+    for mounted in spec.bucket.as_deref().map(user_secrets).unwrap_or_default() {
         let name = &mounted.name;
         let Some(secret) = api.get_opt(name).await? else {
             return Ok(Err(format!("Secret {name} does not exist: create it")));
@@ -117,16 +113,16 @@ async fn secret_versions(client: &Client, cluster: &Spec) -> kube::Result<Result
 /// Deletes an observed object, if the cluster owns it.
 async fn remove(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     observed: &Observed,
     resource: &ApiResource,
     name: &str,
 ) -> kube::Result<()> {
     let live = observed.objects.get(&(resource.kind.clone(), name.to_owned()));
-    let owned = live.and_then(|live| check_owner(cluster, name, live).ok());
+    let owned = live.and_then(|live| check_owner(spec, name, live).ok());
     let uid = owned.filter(|it| it.deletion_timestamp.is_none()).and_then(|it| it.uid);
     let Some(uid) = uid else { return Ok(()) };
-    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &cluster.namespace, resource);
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &spec.namespace, resource);
     delete(&api, name, &uid, None, PropagationPolicy::Background).await
 }
 

@@ -145,66 +145,67 @@ async fn advance(
     discard_probe_topic(&admin, state).await;
     state.usage = observe::usage::snapshot(context, cluster, admitted, state);
     Box::pin(issue_first_certificates(context, cluster, admitted, state)).await?;
-    let target = match admitted.desired_state(state) {
-        Ok(target) => target,
+    let desired = match admitted.desired_state(state) {
+        Ok(desired) => desired,
         Err(conflict) => {
             let hold = Hold::problem(Held::Spec, conflict.health(cluster, state.observed.at));
             state.holds.extend([hold.blocking(Blocks::Nodes)]);
             return Box::pin(blocked::report(context, cluster, admitted, state, failures)).await;
         }
     };
-    if rollout.advance(context, cluster, &target, state).await?.is_break() {
+    if rollout.advance(context, cluster, &desired, state).await?.is_break() {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    Box::pin(plan_and_apply(context, cluster, &target, std::mem::take(state), rollout, failures))
+    Box::pin(plan_and_apply(context, cluster, &desired, std::mem::take(state), rollout, failures))
         .await
 }
 
-/// Runs the steps towards `target` and updates the status.
+/// Runs the steps towards `desired` and updates the status.
 async fn plan_and_apply(
     context: &Context,
     cluster: &KafkaCluster,
-    target: &DesiredState,
+    desired: &DesiredState,
     mut cluster_state: ClusterState,
     rollout: &mut Rollout,
     early_failures: StepFailures,
 ) -> Result<Next, Error> {
-    observe::moves::load(context, cluster, &target.cluster, &mut cluster_state).await;
-    observe::mark_converged(&context.client, target, &mut cluster_state.observed).await?;
-    let mut plan = plan(target, &cluster_state);
+    let target = &desired.target;
+    observe::moves::load(context, cluster, target, &mut cluster_state).await;
+    observe::mark_converged(&context.client, desired, &mut cluster_state.observed).await?;
+    let mut plan = plan(desired, &cluster_state);
     if !plan.steps.is_empty() && is_outdated(context, cluster, &cluster_state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    if rollout.prepare(context, cluster, &target.cluster, &plan).await?.is_break() {
+    if rollout.prepare(context, cluster, target, &plan).await?.is_break() {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let failures = execute(context, cluster, &plan.steps, &target.cluster, &cluster_state.observed);
-    let mut failures = failures.await?.or(early_failures);
+    let mut failures = execute(context, cluster, &plan.steps, target, &cluster_state.observed)
+        .await?
+        .or(early_failures);
     if failures.is_stale {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    reopen_budget(context, target, &plan.steps, &cluster_state.observed, &mut failures).await;
+    reopen_budget(context, desired, &plan.steps, &cluster_state.observed, &mut failures).await;
     cluster_state.peers = observe::peers::query(&*context.io, &cluster_state).await;
     cluster_state.bucket.nodes =
-        observe::bucket::query(&*context.io, &target.cluster, &cluster_state.observed).await;
+        observe::bucket::query(&*context.io, target, &cluster_state.observed).await;
     // A rejected step is not work in progress, which would hide `Stalled`.
     plan.steps.retain(|step| !failures.independent.contains(step));
     let problems = failures.non_blocking.take().into_iter().chain(cluster_state.holds.problem());
     failures.non_blocking = problems.reduce(Health::or_failure);
-    let (mut status, health) = report(target, &cluster_state, &plan, failures.blocking.as_ref());
-    moves::fill(&mut status, cluster.status.as_ref(), &target.cluster, &cluster_state);
+    let (mut status, health) = report(desired, &cluster_state, &plan, failures.blocking.as_ref());
+    moves::fill(&mut status, cluster.status.as_ref(), target, &cluster_state);
     let (status, health) = rollout.report(status, health, failures.non_blocking.is_some());
-    let (mut status, health) =
-        bucket::report(status, health, cluster, &target.cluster, &cluster_state);
-    console::report(&mut status, cluster, &target.cluster, cluster_state.observed.at);
-    let health = client_hold::explain(health, &target.cluster, &cluster_state);
-    finish(context, cluster, &target.cluster, status, health, failures).await
+    let (mut status, health) = bucket::report(status, health, cluster, target, &cluster_state);
+    console::report(&mut status, cluster, target, cluster_state.observed.at);
+    let health = client_hold::explain(health, target, &cluster_state);
+    finish(context, cluster, target, status, health, failures).await
 }
 
 /// Lets drains proceed between the attempts of a restart that a failure holds up.
 async fn reopen_budget(
     context: &Context,
-    target: &DesiredState,
+    desired: &DesiredState,
     steps: &[PlanStep],
     observed: &Observed,
     failures: &mut StepFailures,
@@ -212,10 +213,10 @@ async fn reopen_budget(
     if failures.blocking.is_none() || failures.has_restarted {
         return;
     }
-    let Some(budget) = budget::reopening(steps, &target.objects, observed) else { return };
+    let Some(budget) = budget::reopening(steps, &desired.objects, observed) else { return };
     // The write triggers a reconciliation, which would close the budget again at once.
     failures.backs_off = true;
-    if let Err(error) = apply_object(&context.client, &target.cluster.namespace, budget).await {
+    if let Err(error) = apply_object(&context.client, &desired.target.namespace, budget).await {
         tracing::warn!(%error, "failed to reopen the PodDisruptionBudget");
     }
 }
@@ -231,7 +232,7 @@ fn is_outdated(context: &Context, cluster: &KafkaCluster, observed: &Observed) -
 async fn finish(
     context: &Context,
     cluster: &KafkaCluster,
-    validated: &Target,
+    target: &Target,
     mut status: KafkaClusterStatus,
     mut health: Health,
     failures: StepFailures,
@@ -256,7 +257,7 @@ async fn finish(
     health.unobserved = health.unobserved.map(|_| context.admins.get(&key).unresponsive_for());
     let description = format!("{status:?}{:?}", Health { unobserved: None, ..health.clone() });
     let unchanged = context.admins.unchanged_for(&key, &description, Instant::now());
-    let requeue_after = with_backoff(requeue_interval(validated, &health), unchanged);
+    let requeue_after = with_backoff(requeue_interval(target, &health), unchanged);
     if health.stalled.is_some() {
         // The cause may be a foreign object, which is not watched.
         context.cache.invalidate(&key);
@@ -290,13 +291,13 @@ pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, er
 }
 
 /// Returns the polling interval. Kafka state changes trigger no watch events.
-fn requeue_interval(cluster: &Target, health: &Health) -> Duration {
-    let is_multi_node = cluster.nodes().count() > 1;
+fn requeue_interval(target: &Target, health: &Health) -> Duration {
+    let is_multi_node = target.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
         (Some(_), _) => REQUEUE_WAITING,
         _ if is_multi_node
-            || cluster.bucket.is_some()
-            || cluster.pools.iter().any(|it| it.auto_expand.is_some()) =>
+            || target.bucket.is_some()
+            || target.pools.iter().any(|it| it.auto_expand.is_some()) =>
         {
             REQUEUE_IDLE
         }

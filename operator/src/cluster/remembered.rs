@@ -33,8 +33,8 @@ pub(crate) struct Remembered {
 
 impl Remembered {
     /// Reads the status. No node may be updated until the rollout record is read too.
-    pub(crate) fn of(raw: &KafkaCluster) -> Self {
-        let status = raw.status.clone().unwrap_or_default();
+    pub(crate) fn of(cluster: &KafkaCluster) -> Self {
+        let status = cluster.status.clone().unwrap_or_default();
         Self {
             quorum_formed: status.quorum_formed,
             voters: status.quorum.into_iter().flat_map(|it| it.voters).collect(),
@@ -45,8 +45,8 @@ impl Remembered {
                 .collect(),
             default_quotas: status.default_user_quotas.unwrap_or_default(),
             may_elect_unclean: status.unclean_elections.unwrap_or(status.quorum_formed),
-            rolling: is_rolling(raw),
-            history: PlanHistory::of(raw),
+            rolling: is_rolling(cluster),
+            history: PlanHistory::of(cluster),
             admitted: None,
             gate: RolloutGate::Closed,
             exposed: BTreeSet::new(),

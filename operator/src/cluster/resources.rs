@@ -94,18 +94,18 @@ pub(crate) const BUDGET: &str = "PodDisruptionBudget";
 
 /// API and name of every object that a cluster may have.
 #[must_use]
-pub(crate) fn names(cluster: &Spec) -> Vec<(ApiResource, String)> {
+pub(crate) fn names(spec: &Spec) -> Vec<(ApiResource, String)> {
     let mut names = vec![
-        (api::<ServiceAccount>(), service_account::name(cluster)),
-        (api::<NetworkPolicy>(), cluster.name.clone()),
-        (api::<Service>(), cluster.headless_service()),
-        (api::<Service>(), cluster.bootstrap_service()),
-        (api::<PodDisruptionBudget>(), cluster.name.clone()),
+        (api::<ServiceAccount>(), service_account::name(spec)),
+        (api::<NetworkPolicy>(), spec.name.clone()),
+        (api::<Service>(), spec.headless_service()),
+        (api::<Service>(), spec.bootstrap_service()),
+        (api::<PodDisruptionBudget>(), spec.name.clone()),
     ];
-    for endpoint in endpoints::all(cluster) {
-        names.extend(endpoint_apis(endpoint.listener).map(|api| (api, endpoint.name(cluster))));
+    for endpoint in endpoints::all(spec) {
+        names.extend(endpoint_apis(endpoint.listener).map(|api| (api, endpoint.name(spec))));
     }
-    names.extend(cluster.pools.iter().flat_map(|pool| pool_names(&pool.full_name)));
+    names.extend(spec.pools.iter().flat_map(|pool| pool_names(&pool.full_name)));
     names
 }
 
@@ -129,34 +129,34 @@ pub(crate) fn routes() -> [ApiResource; 2] {
 
 /// Builds all objects in apply order: a StatefulSet follows the objects that its pods use.
 #[must_use]
-pub(crate) fn build(cluster: &Target) -> Vec<Rendered> {
-    let mut objects = vec![rendered(service_account::build(cluster))];
-    objects.extend(cluster.network_policy.then(|| rendered(network_policy::build(cluster))));
+pub(crate) fn build(target: &Target) -> Vec<Rendered> {
+    let mut objects = vec![rendered(service_account::build(target))];
+    objects.extend(target.network_policy.then(|| rendered(network_policy::build(target))));
     objects.extend([
-        rendered(headless_service::build(cluster)),
-        rendered(bootstrap_service::build(cluster)),
-        rendered(pod_disruption_budget::build(cluster, &cluster.budget)),
+        rendered(headless_service::build(target)),
+        rendered(bootstrap_service::build(target)),
+        rendered(pod_disruption_budget::build(target, &target.budget)),
     ]);
-    for endpoint in endpoints::all(cluster) {
-        objects.push(rendered(broker_services::build(cluster, endpoint)));
-        objects.extend(tls_routes::build(cluster, endpoint));
-        objects.extend(ingresses::build(cluster, endpoint).map(rendered));
+    for endpoint in endpoints::all(target) {
+        objects.push(rendered(broker_services::build(target, endpoint)));
+        objects.extend(tls_routes::build(target, endpoint));
+        objects.extend(ingresses::build(target, endpoint).map(rendered));
     }
-    for pool in &cluster.pools {
-        let config_map = config_map::build(cluster, pool);
+    for pool in &target.pools {
+        let config_map = config_map::build(target, pool);
         objects.push(rendered(config_map));
-        objects.push(rendered(stateful_set::build(cluster, pool)));
+        objects.push(rendered(stateful_set::build(target, pool)));
     }
     objects
 }
 
 /// Builds the metadata of a cluster's object, with pool labels if `pool` is set.
-pub(crate) fn metadata(cluster: &Spec, name: &str, pool: Option<&Pool>) -> ObjectMeta {
+pub(crate) fn metadata(spec: &Spec, name: &str, pool: Option<&Pool>) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),
-        namespace: Some(cluster.namespace.clone()),
-        labels: Some(labels::all(cluster, pool)),
-        owner_references: Some(vec![cluster.owner.clone()]),
+        namespace: Some(spec.namespace.clone()),
+        labels: Some(labels::all(spec, pool)),
+        owner_references: Some(vec![spec.owner.clone()]),
         ..ObjectMeta::default()
     }
 }

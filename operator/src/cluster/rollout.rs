@@ -65,7 +65,7 @@ impl Rollout {
     }
 
     /// Probes the brokers if that is due, and persists the next state. Breaks if the reconciliation
-    /// must start over, because `target` or `state` no longer holds.
+    /// must start over, because `desired` or `state` no longer holds.
     ///
     /// # Errors
     ///
@@ -73,31 +73,31 @@ impl Rollout {
     pub(super) async fn advance(
         &mut self,
         context: &Context,
-        raw: &KafkaCluster,
-        target: &DesiredState,
+        cluster: &KafkaCluster,
+        desired: &DesiredState,
         state: &ClusterState,
     ) -> kube::Result<ControlFlow<()>> {
         if self.unavailable.is_some() {
             return Ok(ControlFlow::Continue(()));
         }
-        let (cluster, directive) = (&target.cluster, self.directive());
-        let mut facts = facts::gather(&self.request, target, state);
+        let (target, directive) = (&desired.target, self.directive());
+        let mut facts = facts::gather(&self.request, desired, state);
         let Some(mut next) = machine::observe(self.record.clone(), &facts) else {
             return Ok(ControlFlow::Continue(()));
         };
         let mut is_stale = false;
         if machine::is_probe_due(&next, &facts) {
-            let admin = context.admins.get(&key_of(raw));
+            let admin = context.admins.get(&key_of(cluster));
             let round =
-                Box::pin(probe::run(&*context.io, &admin, cluster, state, &next, &facts)).await;
+                Box::pin(probe::run(&*context.io, &admin, target, state, &next, &facts)).await;
             facts.now = context.io.now().as_second();
             machine::probed(&mut next, &facts, &round);
-            return_leadership(&admin, cluster, state, &next).await;
+            return_leadership(&admin, target, state, &next).await;
             // A restart must not rely on ISRs from before the probe.
             is_stale = next.attempt.as_ref().is_some_and(|it| it.subjects().is_empty());
         }
-        if self.record.as_ref() != Some(&next) || store::is_orphan(cluster, &state.observed) {
-            is_stale |= !self.persist(context, raw, cluster, next).await?;
+        if self.record.as_ref() != Some(&next) || store::is_orphan(target, &state.observed) {
+            is_stale |= !self.persist(context, cluster, target, next).await?;
         }
         let starts_over = is_stale || self.directive() != directive;
         Ok(if starts_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
@@ -111,20 +111,20 @@ impl Rollout {
     pub(super) async fn prepare(
         &mut self,
         context: &Context,
-        raw: &KafkaCluster,
-        cluster: &Target,
+        cluster: &KafkaCluster,
+        target: &Target,
         plan: &ClusterPlan,
     ) -> kube::Result<ControlFlow<()>> {
         let Some(mut next) = self.record.clone() else { return Ok(ControlFlow::Continue(())) };
         let pods = plan.steps.iter().filter_map(PlanStep::restarted_pod);
         let restarted: Vec<i32> =
-            pods.filter_map(|pod| cluster.pools.iter().find_map(|it| it.node_id(pod))).collect();
+            pods.filter_map(|pod| target.pools.iter().find_map(|it| it.node_id(pod))).collect();
         let reconfigures = plan.started == Some(Operation::Reconfigure);
         machine::expose(&mut next, context.io.now().as_second(), |id| {
-            restarted.contains(&id) || reconfigures && cluster.gate.admits(id)
+            restarted.contains(&id) || reconfigures && target.gate.admits(id)
         });
         let is_stored = self.record.as_ref() == Some(&next)
-            || self.persist(context, raw, cluster, next).await?;
+            || self.persist(context, cluster, target, next).await?;
         Ok(if is_stored { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     }
 
@@ -154,13 +154,13 @@ impl Rollout {
     async fn persist(
         &mut self,
         context: &Context,
-        raw: &KafkaCluster,
-        cluster: &Target,
+        cluster: &KafkaCluster,
+        target: &Target,
         next: Record,
     ) -> kube::Result<bool> {
-        context.cache.invalidate(&key_of(raw));
+        context.cache.invalidate(&key_of(cluster));
         let version = self.version.as_deref();
-        let stored = match store::write(&context.client, cluster, version, &next).await {
+        let stored = match store::write(&context.client, target, version, &next).await {
             Err(kube::Error::Api(status)) if status.code == 409 => return Ok(false),
             // A quota or an admission policy must not block a cluster that ran without a record.
             Err(kube::Error::Api(status)) if self.record.is_none() && status.code < 500 => {
@@ -173,7 +173,7 @@ impl Rollout {
             // Events about the same objects would be merged, and lose all notes but the first.
             let mut related = stored.object_ref(&());
             related.resource_version = stored.resource_version();
-            context.events.publish_about(raw, Some(related), type_, reason, &note).await;
+            context.events.publish_about(cluster, Some(related), type_, reason, &note).await;
         }
         (self.record, self.version) = (Some(next), stored.resource_version());
         Ok(true)
@@ -191,9 +191,9 @@ pub(super) async fn discard_probe_topic(admin: &Admin, state: &mut ClusterState)
 }
 
 /// Lets a restarted canary lead its partitions again, so that it soaks under client traffic.
-async fn return_leadership(admin: &Admin, cluster: &Target, state: &ClusterState, record: &Record) {
+async fn return_leadership(admin: &Admin, target: &Target, state: &ClusterState, record: &Record) {
     let (Some(attempt), Some(live)) = (&record.attempt, &state.live) else { return };
-    let Some(canary) = attempt.report.canary.filter(|id| !cluster.demoted.contains(id)) else {
+    let Some(canary) = attempt.report.canary.filter(|id| !target.demoted.contains(id)) else {
         return;
     };
     let passes =
@@ -206,7 +206,7 @@ async fn return_leadership(admin: &Admin, cluster: &Target, state: &ClusterState
     if is_soaking
         && passes
         && state.observed.unresolved.is_empty()
-        && cached_by_clients(cluster, &state.observed).is_empty()
+        && cached_by_clients(target, &state.observed).is_empty()
         && !partitions.is_empty()
     {
         let result = timeout(TIMEOUT, admin.elect_preferred(&partitions)).await;

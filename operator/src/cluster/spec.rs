@@ -256,8 +256,8 @@ impl Pool {
 }
 
 /// Name of a pool's StatefulSet.
-pub(super) fn set_name(cluster: &str, pool: &str) -> String {
-    format!("{cluster}-{pool}")
+pub(super) fn set_name(cluster_name: &str, pool: &str) -> String {
+    format!("{cluster_name}-{pool}")
 }
 
 /// Name of the PVC that a StatefulSet creates for a node.
@@ -445,7 +445,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
     let account_annotations = settings.bucket.iter().flat_map(|it| it.account_annotations());
     let certificates = spec.certificates.clone().unwrap_or_default();
     let dns_cache = spec.rollout.as_ref().and_then(|it| it.client_dns_cache_seconds);
-    let mut cluster = Spec {
+    let mut parsed = Spec {
         namespace,
         owner,
         id: id.to_owned(),
@@ -480,10 +480,10 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         name,
     };
     // Brokers beyond `replicas` can also be drained.
-    let others = cluster.nodes().filter(|(_, pool)| !pool.broker);
+    let others = parsed.nodes().filter(|(_, pool)| !pool.broker);
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
-    cluster.drained.retain(|id| !others.contains(id));
-    Ok(cluster)
+    parsed.drained.retain(|id| !others.contains(id));
+    Ok(parsed)
 }
 
 fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
@@ -518,15 +518,15 @@ fn is_restoring(raw: &KafkaCluster) -> bool {
 }
 
 /// Checks what admission cannot, or could not when the resource was created.
-pub(super) fn check(cluster: &Spec) -> Result<(), SpecError> {
-    tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
+pub(super) fn check(spec: &Spec) -> Result<(), SpecError> {
+    tls_configs::check(&spec.config, &spec.listeners).map_err(|(listener, usable)| {
         SpecError::CipherSuites { listener, usable: usable.join(", ") }
     })?;
-    if let Some(message) = cluster.console().and_then(|it| it.violation(&cluster.listeners)) {
+    if let Some(message) = spec.console().and_then(|it| it.violation(&spec.listeners)) {
         return Err(SpecError::Console(message));
     }
-    for pool in &cluster.pools {
-        if let Some((name, why)) = pool_configs::find_invalid(&pool.config, &cluster.config) {
+    for pool in &spec.pools {
+        if let Some((name, why)) = pool_configs::find_invalid(&pool.config, &spec.config) {
             return Err(SpecError::PoolConfig {
                 pool: pool.name.clone(),
                 name: name.to_owned(),
@@ -534,7 +534,7 @@ pub(super) fn check(cluster: &Spec) -> Result<(), SpecError> {
             });
         }
     }
-    match (cluster.controllers(), cluster.brokers()) {
+    match (spec.controllers(), spec.brokers()) {
         (0, _) => Err(SpecError::NoControllers),
         (_, 0) => Err(SpecError::NoBrokers),
         _ => Ok(()),
@@ -548,11 +548,11 @@ pub(super) fn with_removed_pools(
     removed: &[NodePool],
     defaults: &Defaults,
 ) -> Spec {
-    let mut cluster = spec.clone();
-    let restored = pools(raw, removed, &cluster.image, defaults).into_iter();
-    cluster.pools.extend(restored.map(|pool| Pool { replicas: 0, ..pool }));
-    cluster.removed_pools = removed.iter().map(|pool| pool.name.clone()).collect();
-    cluster
+    let mut extended = spec.clone();
+    let restored = pools(raw, removed, &extended.image, defaults).into_iter();
+    extended.pools.extend(restored.map(|pool| Pool { replicas: 0, ..pool }));
+    extended.removed_pools = removed.iter().map(|pool| pool.name.clone()).collect();
+    extended
 }
 
 fn pull_policy(policy: Option<ImagePullPolicy>) -> &'static str {

@@ -56,48 +56,48 @@ pub(crate) struct StatusInputs<'a> {
 
 /// The status without its conditions, which follow from [`health`].
 #[must_use]
-pub(crate) fn status(cluster: &Target, inputs: &StatusInputs<'_>) -> KafkaClusterStatus {
-    let pools: Vec<NodePoolStatus> = cluster
+pub(crate) fn status(target: &Target, inputs: &StatusInputs<'_>) -> KafkaClusterStatus {
+    let pools: Vec<NodePoolStatus> = target
         .pools
         .iter()
         .take(POOLS_MAX)
-        .map(|pool| pool_status(cluster, pool, inputs.observed))
+        .map(|pool| pool_status(target, pool, inputs.observed))
         .collect();
-    let nodes = nodes::statuses(cluster, inputs.nodes, inputs.observed, inputs.live);
+    let nodes = nodes::statuses(target, inputs.nodes, inputs.observed, inputs.live);
     let is_available = |(node, status): &(&Node, &NodeStatus)| {
         node.broker && matches!(status.state, NodeState::Running | NodeState::CatchingUp)
     };
     let serving = inputs.nodes.iter().zip(&nodes).filter(is_available).count();
-    let listeners = cluster.listeners.iter().map(|listener| ListenerStatus {
+    let listeners = target.listeners.iter().map(|listener| ListenerStatus {
         name: listener.name.clone(),
-        bootstrap_servers: bootstrap::bootstrap(cluster, listener, inputs.observed)
+        bootstrap_servers: bootstrap::bootstrap(target, listener, inputs.observed)
             .unwrap_or_default(),
         open_to: Some(exposure::open_to(listener)),
         tls: Some(listener.has_tls()),
-        reachable_from: Some(exposure::reachable_from(cluster, listener)),
+        reachable_from: Some(exposure::reachable_from(target, listener)),
         certificate_expires: None,
     });
-    let quorum_formed = cluster.quorum_formed || formed(inputs);
+    let quorum_formed = target.quorum_formed || formed(inputs);
     KafkaClusterStatus {
         // If `spec.clusterId` is removed early, a new quorum must not take over its ID.
-        cluster_id: (quorum_formed || cluster.requested_id.is_none()).then(|| cluster.id.clone()),
-        brokers: Some(format!("{serving}/{}", cluster.brokers())),
-        image: Some(cluster.image.clone()),
+        cluster_id: (quorum_formed || target.requested_id.is_none()).then(|| target.id.clone()),
+        brokers: Some(format!("{serving}/{}", target.brokers())),
+        image: Some(target.image.clone()),
         listeners: listeners.collect(),
-        schema_registry: http_apis::status(cluster, inputs.observed, HttpApiKind::REGISTRY),
-        rest_proxy: http_apis::status(cluster, inputs.observed, HttpApiKind::PROXY),
-        console: http_apis::status(cluster, inputs.observed, HttpApiKind::CONSOLE),
+        schema_registry: http_apis::status(target, inputs.observed, HttpApiKind::REGISTRY),
+        rest_proxy: http_apis::status(target, inputs.observed, HttpApiKind::PROXY),
+        console: http_apis::status(target, inputs.observed, HttpApiKind::CONSOLE),
         metadata_version: metadata_version::status(inputs.live),
         format_version: inputs
             .live
             .and_then(|it| it.format_levels.as_ref())
             .map(|it| it.current.into()),
         extensions: extensions::status(inputs.live),
-        default_user_quotas: Some(quotas::status(cluster, inputs.live)),
+        default_user_quotas: Some(quotas::status(target, inputs.live)),
         node_pools: pools,
         nodes,
         partitions: inputs.live.map(KafkaState::partitions_status),
-        quorum: quorum_status(cluster, inputs.live),
+        quorum: quorum_status(target, inputs.live),
         quorum_formed,
         ..KafkaClusterStatus::default()
     }
@@ -105,11 +105,11 @@ pub(crate) fn status(cluster: &Target, inputs: &StatusInputs<'_>) -> KafkaCluste
 
 /// Returns the quorum status. Keeps the last known voters during an outage, since they are needed
 /// to detect metadata loss.
-fn quorum_status(cluster: &Target, live: Option<&KafkaState>) -> Option<QuorumStatus> {
+fn quorum_status(target: &Target, live: Option<&KafkaState>) -> Option<QuorumStatus> {
     let reported = live.map(KafkaState::quorum_status);
     let is_unknown = reported.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
-    if is_unknown && !cluster.known_voters.is_empty() {
-        let voters = cluster.known_voters.iter().copied().collect();
+    if is_unknown && !target.known_voters.is_empty() {
+        let voters = target.known_voters.iter().copied().collect();
         return Some(QuorumStatus { voters, ..QuorumStatus::default() });
     }
     reported
@@ -123,7 +123,7 @@ fn formed(inputs: &StatusInputs<'_>) -> bool {
         && inputs.live.is_some_and(|live| live.quorum.leader.is_some())
 }
 
-fn pool_status(cluster: &Target, pool: &Pool, observed: &Observed) -> NodePoolStatus {
+fn pool_status(target: &Target, pool: &Pool, observed: &Observed) -> NodePoolStatus {
     let pods: Vec<&Pod> = pods_of(pool, observed).collect();
     let set = observed.stateful_sets.get(&pool.full_name);
     let revision = set.zip(set.and_then(current_revision));
@@ -139,7 +139,7 @@ fn pool_status(cluster: &Target, pool: &Pool, observed: &Observed) -> NodePoolSt
             revision.is_some_and(|(set, revision)| is_up_to_date(pod, set, revision))
         }),
         node_ids: pool.node_ids().collect(),
-        label_selector: labels::selector_text(cluster, Some(pool)),
+        label_selector: labels::selector_text(target, Some(pool)),
         disks: Some(unbound_claims::disks(pool, observed)),
         disk_size: Some(resize::max_requested(pool, observed).0),
         storage_class: unbound_claims::first_class(pool, observed),
@@ -149,18 +149,17 @@ fn pool_status(cluster: &Target, pool: &Pool, observed: &Observed) -> NodePoolSt
 /// Returns the cluster's health while `steps` are applied.
 #[must_use]
 pub(crate) fn health(
-    cluster: &Target,
+    target: &Target,
     inputs: &StatusInputs<'_>,
     steps: &[PlanStep],
     next: &RollAction,
 ) -> Health {
-    let mut health = availability(cluster, inputs);
-    let Some((reason, mut message)) = work_in_progress(cluster, inputs.observed, steps, next)
-    else {
+    let mut health = availability(target, inputs);
+    let Some((reason, mut message)) = work_in_progress(target, inputs.observed, steps, next) else {
         return health;
     };
     // Keep the reason stable while objects are applied between voter removals.
-    let removes_voters = reason == Reason::Applying && voters::has_surplus(cluster, inputs.live);
+    let removes_voters = reason == Reason::Applying && voters::has_surplus(target, inputs.live);
     let reason = if removes_voters { Reason::ChangingVoters } else { reason };
     // An action may fix a stall, but waiting does not.
     let is_waiting =
@@ -176,7 +175,7 @@ pub(crate) fn health(
         }
         return health;
     }
-    if let Some(blocker) = blocking_problem(cluster, inputs).filter(|_| is_waiting) {
+    if let Some(blocker) = blocking_problem(target, inputs).filter(|_| is_waiting) {
         message = format!("{message}: {blocker}");
     }
     health.reconciling = Some(reason);
@@ -190,13 +189,13 @@ pub(crate) fn health(
 
 /// Returns the health of the nodes and partitions, regardless of pending work.
 #[must_use]
-pub(crate) fn availability(cluster: &Target, inputs: &StatusInputs<'_>) -> Health {
+pub(crate) fn availability(target: &Target, inputs: &StatusInputs<'_>) -> Health {
     if inputs.nodes.is_empty() {
         return Health::reconciling(Reason::Starting, "the cluster has no nodes");
     }
-    let mut health = not_serving(cluster, inputs)
+    let mut health = not_serving(target, inputs)
         .unwrap_or_else(|| Health::ready(Reason::BrokersReady, "all brokers are ready"));
-    if cluster.quorum_formed && inputs.nodes.len() > 1 {
+    if target.quorum_formed && inputs.nodes.len() > 1 {
         health = match inputs.live {
             Some(live) => serving(health, inputs.nodes, live),
             None if inputs.observed.is_queryable() => unreachable(health),
@@ -243,9 +242,9 @@ fn unreachable(health: Health) -> Health {
 }
 
 /// Returns the Kubernetes message for a possibly transient problem of the awaited node.
-fn blocking_problem(cluster: &Target, inputs: &StatusInputs<'_>) -> Option<String> {
+fn blocking_problem(target: &Target, inputs: &StatusInputs<'_>) -> Option<String> {
     let awaited = unready(inputs).filter(|node| is_relied_on(node, inputs))?.id;
-    let (id, pool) = cluster.nodes().find(|(id, _)| *id == awaited)?;
+    let (id, pool) = target.nodes().find(|(id, _)| *id == awaited)?;
     let pod = inputs.observed.pods.get(&pool.pod(id))?;
     silent_host_message(id, pod).or_else(|| Some(problem(id, pod, inputs.observed)?.1))
 }
@@ -302,8 +301,8 @@ fn not_current(nodes: &[Node], live: &KafkaState) -> Option<i32> {
 }
 
 /// Returns the health for the first unready node, or else the first fenced one.
-fn not_serving(cluster: &Target, inputs: &StatusInputs<'_>) -> Option<Health> {
-    let pods = cluster.nodes().map(|(id, pool)| pool.pod(id));
+fn not_serving(target: &Target, inputs: &StatusInputs<'_>) -> Option<Health> {
+    let pods = target.nodes().map(|(id, pool)| pool.pod(id));
     let nodes: Vec<(String, &Node, bool)> = pods
         .zip(inputs.nodes)
         .map(|(pod, node)| {
@@ -438,7 +437,7 @@ fn stuck_terminating_message(node_id: i32, pod: &Pod) -> String {
 
 /// Returns the reason and message of the work in progress, if any.
 fn work_in_progress(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     steps: &[PlanStep],
     next: &RollAction,
@@ -475,18 +474,18 @@ fn work_in_progress(
         return Some((Reason::Applying, message));
     }
     let to_create = |pool: &&Pool| !observed.stateful_sets.contains_key(&pool.full_name);
-    let mut to_create = cluster.pools.iter().filter(to_create);
+    let mut to_create = target.pools.iter().filter(to_create);
     if let Some(name) = to_create.find_map(|pool| blocking_leftover(pool, observed)) {
         return Some((
             Reason::Starting,
             format!("waiting for {name} of an earlier cluster to be deleted"),
         ));
     }
-    if let Some(Expansion::Pending(message)) = resize::expansion(cluster, observed) {
+    if let Some(Expansion::Pending(message)) = resize::expansion(target, observed) {
         return Some((Reason::GrowingStorage, message));
     }
     let mut sets =
-        cluster.pools.iter().filter_map(|pool| observed.stateful_sets.get(&pool.full_name));
+        target.pools.iter().filter_map(|pool| observed.stateful_sets.get(&pool.full_name));
     let stale_set = sets.find(|set| current_revision(set).is_none());
     stale_set.map(|set| {
         let name = set.metadata.name.clone().unwrap_or_default();

@@ -139,41 +139,39 @@ impl Certificates {
         &self,
         client: &Client,
         connections: &Connections,
-        cluster: &Spec,
+        spec: &Spec,
         NodeNeeds { progress, external, keeps_old }: NodeNeeds,
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
-        let key =
-            ClusterKey { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
+        let key = ClusterKey { namespace: spec.namespace.clone(), cluster: spec.name.clone() };
         if progress == MigrationState::PLAINTEXT {
             self.remove(&key);
             connections.set_tls(&key, None);
             connections.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
         }
-        if let Some(checked) = self.cached_check(&key, cluster, progress, &external) {
+        if let Some(checked) = self.cached_check(&key, spec, progress, &external) {
             return Ok(Ok(checked.unusable));
         }
-        let parent = parent(client, cluster, now).await?;
-        let mut trust = match reconcile_cas(client, cluster, &parent, now).await? {
+        let parent = parent(client, spec, now).await?;
+        let mut trust = match reconcile_cas(client, spec, &parent, now).await? {
             Ok(trust) => trust,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let (custom, unusable) = load_user_provided(client, cluster, now).await?;
+        let (custom, unusable) = load_user_provided(client, spec, now).await?;
         let unusable = parent.err().or(unusable);
         let issued =
-            reconcile_node_secret(client, cluster, &trust, &custom, &external, keeps_old, now);
+            reconcile_node_secret(client, spec, &trust, &custom, &external, keeps_old, now);
         let (leaf, listener_data) = match issued.await? {
             Ok(issued) => issued,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let missing = find_missing(cluster, &custom, &listener_data);
+        let missing = find_missing(spec, &custom, &listener_data);
         let unusable = missing.first().cloned().or(unusable);
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
-        let mut expires = Expiry::new(cluster, &leaf, &listener_data, &trust, now);
+        let mut expires = Expiry::new(spec, &leaf, &listener_data, &trust, now);
         expires.unrelated_ca = custom.unrelated_ca_warning();
-        let tls =
-            progress.uses_tls.then(|| identity(cluster, &trust.nodes, &leaf, now)).transpose();
+        let tls = progress.uses_tls.then(|| identity(spec, &trust.nodes, &leaf, now)).transpose();
         let tls = match tls {
             Ok(tls) => tls,
             Err(conflict) => return Ok(Err(conflict)),
@@ -182,12 +180,12 @@ impl Certificates {
         connections.set_trust(&key, Some(Arc::new(trust)));
         let mut all = self.0.lock().unpoisoned();
         let checked = CertificateCheck {
-            uid: cluster.owner.uid.clone(),
+            uid: spec.owner.uid.clone(),
             progress,
-            listeners: cluster.listeners.clone(),
-            http_apis: cluster.http_apis.clone(),
-            parent_ca_secret: cluster.parent_ca_secret.clone(),
-            options: options(cluster),
+            listeners: spec.listeners.clone(),
+            http_apis: spec.http_apis.clone(),
+            parent_ca_secret: spec.parent_ca_secret.clone(),
+            options: options(spec),
             external,
             at: Instant::now(),
             expires,
@@ -232,40 +230,40 @@ impl Certificates {
     fn cached_check(
         &self,
         key: &ClusterKey,
-        cluster: &Spec,
+        spec: &Spec,
         progress: MigrationState,
         external: &BTreeSet<String>,
     ) -> Option<CertificateCheck> {
         let checked = self.0.lock().unpoisoned();
         let is_same = |it: &&CertificateCheck| {
-            it.uid == cluster.owner.uid
+            it.uid == spec.owner.uid
                 && it.progress == progress
-                && it.listeners == cluster.listeners
-                && it.http_apis == cluster.http_apis
-                && it.parent_ca_secret == cluster.parent_ca_secret
+                && it.listeners == spec.listeners
+                && it.http_apis == spec.http_apis
+                && it.parent_ca_secret == spec.parent_ca_secret
                 && it.external == *external
-                && it.options == options(cluster)
+                && it.options == options(spec)
         };
         let last_check = checked.get(key).filter(is_same);
         last_check.filter(|it| it.at.elapsed() < CHECK_INTERVAL).cloned()
     }
 }
 
-fn options(cluster: &Spec) -> (Lifetimes, Option<String>, bool) {
-    (cluster.lifetimes, cluster.dns_domain.clone(), cluster.deletes_claims())
+fn options(spec: &Spec) -> (Lifetimes, Option<String>, bool) {
+    (spec.lifetimes, spec.dns_domain.clone(), spec.deletes_claims())
 }
 
 impl Expiry {
     /// Collects expiry times from the node certificate, the listener certificates and the CAs.
     fn new(
-        cluster: &Spec,
+        spec: &Spec,
         leaf: &Identity,
         listener_data: &SecretData,
         trust: &ClusterTrust,
         now: i64,
     ) -> Self {
         let mut served = custom_certificates::served(listener_data);
-        let with_tls = cluster.listeners.iter().filter(|listener| listener.has_tls());
+        let with_tls = spec.listeners.iter().filter(|listener| listener.has_tls());
         if let Some(parent) = leaf.parent() {
             for listener in with_tls {
                 served.entry(listener.name.clone()).or_insert_with(|| parent.clone());
@@ -282,7 +280,7 @@ impl Expiry {
             nodes: leaf.expires(),
             listeners,
             cas: ca_sets.collect(),
-            ca_rollover: ca_rollover_notice(cluster, &trust.nodes, now),
+            ca_rollover: ca_rollover_notice(spec, &trust.nodes, now),
             warning,
             unrelated_ca: None,
         }
@@ -298,10 +296,10 @@ impl Expiry {
 
 /// Returns the notice about an upcoming CA rollover, if a listener presents an operator-issued
 /// certificate.
-fn ca_rollover_notice(cluster: &Spec, nodes: &CaSet, now: i64) -> Option<String> {
+fn ca_rollover_notice(spec: &Spec, nodes: &CaSet, now: i64) -> Option<String> {
     let uses_operator_certificate =
         |listener: &Listener| listener.has_tls() && listener.certificate.is_none();
-    if !cluster.listeners.iter().any(uses_operator_certificate) {
+    if !spec.listeners.iter().any(uses_operator_certificate) {
         return None;
     }
     let date = nodes.next_signer_at(now)?.to_zoned(TimeZone::UTC).date();
@@ -329,11 +327,11 @@ fn warning(served: &BTreeMap<String, CertificateSummary>, now: i64) -> Option<St
 /// Loads and validates the user-provided parent CA, if the spec names one.
 async fn parent(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     now: i64,
 ) -> kube::Result<Result<Option<ParentCa>, Conflict>> {
-    let Some(secret) = &cluster.parent_ca_secret else { return Ok(Ok(None)) };
-    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    let Some(secret) = &spec.parent_ca_secret else { return Ok(Ok(None)) };
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let found = api.get_opt(secret).await?.map(secret_data);
     let parent = custom_certificates::parent(found.as_ref(), now);
     Ok(parent.map(Some).map_err(|why| Conflict::ParentCa { secret: secret.clone(), why }))
@@ -344,23 +342,23 @@ async fn parent(
 /// the previous chain is kept.
 async fn reconcile_cas(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     parent: &Result<Option<ParentCa>, Conflict>,
     now: i64,
 ) -> Result<Result<ClusterTrust, Conflict>, Error> {
-    let name = cluster.ca_secret();
-    let found = match read(client, cluster, &name).await? {
+    let name = spec.ca_secret();
+    let found = match read(client, spec, &name).await? {
         Ok(found) => found,
         Err(conflict) => return Ok(Err(conflict)),
     };
     let is_new = found.is_none();
-    let metadata = ca_metadata(client, cluster, found.as_ref()).await?;
+    let metadata = ca_metadata(client, spec, found.as_ref()).await?;
     let annotations = found.as_ref().and_then(|secret| secret.metadata.annotations.as_ref());
     let annotation = annotations.and_then(|annotations| annotations.get(REPLACE)).cloned();
     let entries = match found {
         Some(found) => secret_data(found),
         // The node Secret has the same CA certificates, without the private keys.
-        None => match read(client, cluster, &cluster.tls_secret()).await? {
+        None => match read(client, spec, &spec.tls_secret()).await? {
             Ok(found) => found.map(secret_data).unwrap_or_default(),
             Err(conflict) => return Ok(Err(conflict)),
         },
@@ -368,12 +366,12 @@ async fn reconcile_cas(
     // A conflict on the node Secret is reported when that Secret is written.
     let before = annotation.as_deref().and_then(CaRotation::parse);
     let node_data = if before.is_some_and(CaRotation::is_in_progress) {
-        read(client, cluster, &cluster.tls_secret()).await?.ok().flatten().map(secret_data)
+        read(client, spec, &spec.tls_secret()).await?.ok().flatten().map(secret_data)
     } else {
         None
     };
     let node_data = node_data.unwrap_or_default();
-    let renewed = match renewed(cluster, &entries, annotation.as_deref(), &node_data, parent, now) {
+    let renewed = match renewed(spec, &entries, annotation.as_deref(), &node_data, parent, now) {
         Ok(renewed) => renewed,
         Err(error) => return Ok(Err(corrupt(&name, &error))),
     };
@@ -390,7 +388,7 @@ async fn reconcile_cas(
         let entries = entries.into_iter().filter(|(_, text)| !text.is_empty()).collect();
         write(client, metadata, is_new, entries, replacement).await?;
         let replacement = replacement.map(|it| it.to_string());
-        tracing::info!(cluster = cluster.name, replacement, "updated the cluster CAs");
+        tracing::info!(cluster = spec.name, replacement, "updated the cluster CAs");
     }
     Ok(Ok(ClusterTrust { nodes, clients, listeners: SecretData::new() }))
 }
@@ -407,7 +405,7 @@ struct RenewedCas {
 /// only when the node Secret has the same CAs and, once the new CA signs for nodes, a certificate
 /// issued by it.
 fn renewed(
-    cluster: &Spec,
+    spec: &Spec,
     entries: &SecretData,
     annotation: Option<&str>,
     node_data: &SecretData,
@@ -418,8 +416,8 @@ fn renewed(
     let mut has_changed = false;
     let mut renewed = |[certificates, key, chain]: [&str; 3], purpose: &str| {
         let cas = CaSet::parse(text(certificates), text(key))?;
-        let mut cas = cas.with_chains(text(chain)).with_lifetimes(cluster.lifetimes);
-        let name = format!("{}-{purpose}", cluster.name);
+        let mut cas = cas.with_chains(text(chain)).with_lifetimes(spec.lifetimes);
+        let name = format!("{}-{purpose}", spec.name);
         if annotation.is_some_and(CaRotation::is_requested) {
             cas.add(&name, now)?;
         }
@@ -446,12 +444,12 @@ fn renewed(
 /// Loads the listeners' user-provided certificates and CAs. Also returns the first conflict.
 async fn load_user_provided(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     now: i64,
 ) -> Result<(CustomTls, Option<Conflict>), Error> {
-    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let (mut all, mut unusable) = (CustomTls::default(), None);
-    for listener in &cluster.listeners {
+    for listener in &spec.listeners {
         let name = &listener.name;
         let conflict = |what: &'static str, secret: &str, why: CertificateError| {
             let (listener, secret) = (name.clone(), secret.to_owned());
@@ -461,7 +459,7 @@ async fn load_user_provided(
             let found = api.get_opt(secret).await?.map(lossy_secret_data);
             let custom = custom_certificates::accept(
                 found.as_ref(),
-                &custom_certificates::hosts(cluster, listener),
+                &custom_certificates::hosts(spec, listener),
                 now,
             );
             let custom = custom.map_err(|why| conflict("certificate", secret, why));
@@ -483,7 +481,7 @@ async fn load_user_provided(
             all.issuers.insert(name.clone(), IssuerCa { secret, certificates });
         }
     }
-    if let Some((source, _)) = console::client_secret(cluster) {
+    if let Some((source, _)) = console::client_secret(spec) {
         let found = api.get_opt(&source.name).await?.map(secret_data).unwrap_or_default();
         all.client_secret = found.get(&source.key).and_then(|it| console::parse_client_secret(it));
         if all.client_secret.is_none() && unusable.is_none() {
@@ -509,15 +507,15 @@ fn ok_or_record<T>(custom: Result<T, Conflict>, first: &mut Option<Conflict>) ->
 /// Returns the node identity and the Secret's listener and console entries.
 async fn reconcile_node_secret(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     trust: &ClusterTrust,
     custom: &CustomTls,
     external: &BTreeSet<String>,
     keeps_old: bool,
     now: i64,
 ) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
-    let name = cluster.tls_secret();
-    let found = match read(client, cluster, &name).await? {
+    let name = spec.tls_secret();
+    let found = match read(client, spec, &name).await? {
         Ok(found) => found.map(secret_data),
         Err(conflict) => return Ok(Err(conflict)),
     };
@@ -526,15 +524,15 @@ async fn reconcile_node_secret(
     let (none, found) = (SecretData::new(), found.as_ref());
     let (current, provided) = (found.unwrap_or(&none), custom.client_secret.as_ref());
     let mut listener_data =
-        console::secret_entries(cluster, current, keeps_old, provided, &rand::random());
-    let external = external | &console::hosts(cluster, &before);
-    let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, &external, before));
+        console::secret_entries(spec, current, keeps_old, provided, &rand::random());
+    let external = external | &console::hosts(spec, &before);
+    let (subject, hosts) = (spec.node_subject(), all_hosts(spec, &external, before));
     let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
     let leaf = match leaf {
         Some(leaf) => leaf,
         None => match trust.nodes.issue(&subject, &hosts, now) {
             Ok(new) => new,
-            Err(error) => return Ok(Err(corrupt(&cluster.ca_secret(), &error))),
+            Err(error) => return Ok(Err(corrupt(&spec.ca_secret(), &error))),
         },
     };
     let leaf = trust.nodes.append_chain(leaf);
@@ -543,7 +541,7 @@ async fn reconcile_node_secret(
     let defaults = OperatorTls { served: &served, trusted: &trusted };
     listener_data.extend(custom_certificates::listener_entries(current, defaults, custom));
     if let Err(error) = custom.add_placeholders(&mut listener_data, now) {
-        return Ok(Err(corrupt(&cluster.ca_secret(), &error)));
+        return Ok(Err(corrupt(&spec.ca_secret(), &error)));
     }
     let entries = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
@@ -553,36 +551,31 @@ async fn reconcile_node_secret(
             && desired.iter().all(|(key, text)| found.get(*key) == Some(text))
     });
     if !is_written {
-        write(client, metadata(cluster, &name, None), found.is_none(), desired, None).await?;
+        write(client, metadata(spec, &name, None), found.is_none(), desired, None).await?;
     }
     Ok(Ok((leaf, listener_data)))
 }
 
 /// Builds the operator's client TLS settings. Uses the node certificate until the nodes trust the
 /// current signing CA.
-fn identity(
-    cluster: &Spec,
-    nodes: &CaSet,
-    node_data: &Identity,
-    now: i64,
-) -> Result<Tls, Conflict> {
-    let secret = cluster.ca_secret();
+fn identity(spec: &Spec, nodes: &CaSet, node_data: &Identity, now: i64) -> Result<Tls, Conflict> {
+    let secret = spec.ca_secret();
     let leaf = if nodes.is_signer_trusted(now) {
-        nodes.issue(&cluster.operator_subject(), &[], now)
+        nodes.issue(&spec.operator_subject(), &[], now)
     } else {
         Ok(node_data.clone())
     };
     let leaf = leaf.map_err(|error| corrupt(&secret, &error))?;
-    let server = format!("{}.{}.svc", cluster.headless_service(), cluster.namespace);
+    let server = format!("{}.{}.svc", spec.headless_service(), spec.namespace);
     let tls = Tls::new(&leaf, &nodes.certificates(), &server);
     tls.map_err(|error| Conflict::CorruptSecret { secret, why: error.to_string() })
 }
 
 /// Returns the in-cluster DNS names of the nodes. Never remove a name: running brokers reject a
 /// certificate that lacks a name of its predecessor.
-fn hosts(cluster: &Spec) -> Vec<String> {
-    let (nodes, bootstrap) = (cluster.headless_service(), cluster.bootstrap_service());
-    let namespace = &cluster.namespace;
+fn hosts(spec: &Spec) -> Vec<String> {
+    let (nodes, bootstrap) = (spec.headless_service(), spec.bootstrap_service());
+    let namespace = &spec.namespace;
     let mut hosts = Vec::new();
     for service in [format!("*.{nodes}"), nodes, bootstrap] {
         let host = format!("{service}.{namespace}.svc");
@@ -594,19 +587,19 @@ fn hosts(cluster: &Spec) -> Vec<String> {
 
 /// Returns [`hosts`] plus the external hosts. Hosts in `before` are kept, because a restarting node
 /// briefly has no address and may be the only node.
-fn all_hosts(cluster: &Spec, external: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
-    let mut all = hosts(cluster);
+fn all_hosts(spec: &Spec, external: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
+    let mut all = hosts(spec);
     // Includes the names under earlier DNS domains.
     let services = || all.iter().filter(|host| host.strip_suffix(".svc").is_some());
     let is_qualified = |host: &&String| services().any(|it| host.starts_with(&format!("{it}.")));
     let mut qualified: BTreeSet<String> = before.iter().filter(is_qualified).cloned().collect();
-    if let Some(domain) = &cluster.dns_domain {
+    if let Some(domain) = &spec.dns_domain {
         qualified.extend(services().map(|host| format!("{host}.{domain}")));
     }
     qualified.retain(|host| !all.contains(host));
     all.extend(qualified);
     // The console's names stay even after it is disabled: see `hosts`.
-    if cluster.listeners.iter().all(|listener| listener.effective_type() == ListenerType::Internal)
+    if spec.listeners.iter().all(|listener| listener.effective_type() == ListenerType::Internal)
         && !external.contains(console::LOCALHOST)
     {
         return all;
@@ -647,7 +640,7 @@ mod tests {
     #[test]
     fn certificate_keeps_briefly_absent_external_hosts() {
         let internal_only = cluster(|_| {});
-        let cluster = cluster(|raw| {
+        let target = cluster(|raw| {
             let listener = json!({
                 "name": "office", "port": 9095, "tls": true, "authentication": {"type": "tls"},
                 "type": "nodePort",
@@ -657,16 +650,16 @@ mod tests {
         let set = |hosts: &[&str]| -> BTreeSet<String> {
             hosts.iter().map(|&host| host.to_owned()).collect()
         };
-        let internal_hosts = hosts(&cluster);
-        let first = all_hosts(&cluster, &set(&["10.0.0.1", "10.0.0.2"]), internal_hosts.clone());
+        let internal_hosts = hosts(&target);
+        let first = all_hosts(&target, &set(&["10.0.0.1", "10.0.0.2"]), internal_hosts.clone());
         assert_eq!(first[internal_hosts.len()..], ["10.0.0.1", "10.0.0.2"]);
-        let second = all_hosts(&cluster, &set(&["10.0.0.2"]), first.clone());
+        let second = all_hosts(&target, &set(&["10.0.0.2"]), first.clone());
         assert_eq!(second, first, "hosts should be unchanged");
-        let alone = all_hosts(&cluster, &BTreeSet::new(), first.clone());
+        let alone = all_hosts(&target, &BTreeSet::new(), first.clone());
         assert_eq!(alone, first, "hosts should be kept while the only broker restarts");
         let many: BTreeSet<String> =
             (0..EXTERNAL_HOSTS_MAX).map(|id| format!("10.0.1.{id}")).collect();
-        let third = all_hosts(&cluster, &many, second);
+        let third = all_hosts(&target, &many, second);
         assert_eq!(
             third.len(),
             internal_hosts.len() + EXTERNAL_HOSTS_MAX,
@@ -719,10 +712,10 @@ mod tests {
     #[test]
     fn trusts_old_cas_until_nodes_have_new_certificate() {
         const START: i64 = 1_800_000_000;
-        let cluster = cluster(|_| {});
+        let target = cluster(|_| {});
         // One map serves as both Secrets.
         let check = |stored: &SecretData, annotation: &str, day: i64| {
-            renewed(&cluster, stored, Some(annotation), stored, &Ok(None), START + day * DAY)
+            renewed(&target, stored, Some(annotation), stored, &Ok(None), START + day * DAY)
                 .unwrap()
         };
         let store = |all: &RenewedCas, leaf: &Identity| -> SecretData {

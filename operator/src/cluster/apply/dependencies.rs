@@ -20,12 +20,12 @@ use crate::k8s::rendered::Rendered;
 
 /// Whether no other step depends on this step.
 #[must_use]
-pub(crate) fn has_no_dependents(rejected: &PlanStep, cluster: &Spec, observed: &Observed) -> bool {
+pub(crate) fn has_no_dependents(rejected: &PlanStep, spec: &Spec, observed: &Observed) -> bool {
     match rejected {
         PlanStep::Kubernetes(KubeAction::Apply(object)) => {
             object.api.kind == BUDGET
                 || routes().contains(&object.api)
-                || is_independent_service(object, cluster, observed)
+                || is_independent_service(object, spec, observed)
         }
         PlanStep::Kubernetes(
             KubeAction::Patch { .. }
@@ -54,10 +54,10 @@ pub(crate) fn has_no_dependents(rejected: &PlanStep, cluster: &Spec, observed: &
 pub(crate) fn waits_for(
     step: &PlanStep,
     rejected: &PlanStep,
-    cluster: &Spec,
+    spec: &Spec,
     observed: &Observed,
 ) -> bool {
-    if has_no_dependents(rejected, cluster, observed) {
+    if has_no_dependents(rejected, spec, observed) {
         return false;
     }
     match (step, rejected) {
@@ -76,7 +76,7 @@ pub(crate) fn waits_for(
         (
             PlanStep::Kubernetes(KubeAction::Apply(object)),
             PlanStep::Kubernetes(KubeAction::Apply(dependency)),
-        ) => uses(object, dependency) && !can_apply_without(object, dependency, cluster, observed),
+        ) => uses(object, dependency) && !can_apply_without(object, dependency, spec, observed),
         (
             PlanStep::Kubernetes(KubeAction::Replace { .. })
             | PlanStep::Kafka(
@@ -103,13 +103,13 @@ pub(crate) fn waits_for(
 
 /// Whether `object` is an external Service whose rejection takes nothing away from clients. That
 /// excludes a new broker, which would lead partitions out of their reach, and a changed address.
-fn is_independent_service(object: &Rendered, cluster: &Spec, observed: &Observed) -> bool {
-    let endpoint = endpoints::all(cluster).find(|it| it.name(cluster) == object.name);
+fn is_independent_service(object: &Rendered, spec: &Spec, observed: &Observed) -> bool {
+    let endpoint = endpoints::all(spec).find(|it| it.name(spec) == object.name);
     let Some(endpoint) = endpoint.filter(|_| object.api.kind == "Service") else { return false };
     let Some((id, pool)) = endpoint.broker else { return true };
     let address = |service: &Value| {
-        let spec = Service::deserialize(service).ok()?.spec?;
-        Some((spec.type_, spec.ports?.first()?.port))
+        let service = Service::deserialize(service).ok()?.spec?;
+        Some((service.type_, service.ports?.first()?.port))
     };
     match observed.object(object) {
         Some(live) => address(live).is_some_and(|live| Some(live) == address(&object.value)),
@@ -144,10 +144,10 @@ fn uses(object: &Rendered, dependency: &Rendered) -> bool {
 fn can_apply_without(
     set: &Rendered,
     dependency: &Rendered,
-    cluster: &Spec,
+    spec: &Spec,
     observed: &Observed,
 ) -> bool {
-    let mut pools = cluster.pools.iter().filter(|pool| pool.full_name == set.name);
+    let mut pools = spec.pools.iter().filter(|pool| pool.full_name == set.name);
     let grows = pools.any(|pool| pool.replicas > observed.replicas(pool).unwrap_or_default());
     let has_all_keys = |live: &Value| {
         let data = dependency.value["data"].as_object();
@@ -167,12 +167,12 @@ mod tests {
     use crate::cluster::target::Target;
 
     /// Returns the objects still applied when the object with this kind and name is rejected.
-    fn applied(cluster: &Target, observed: &Observed, rejected: &str) -> Vec<String> {
-        let all = build(cluster).into_iter().map(|object| (object.title(), apply(object)));
+    fn applied(target: &Target, observed: &Observed, rejected: &str) -> Vec<String> {
+        let all = build(target).into_iter().map(|object| (object.title(), apply(object)));
         let all: Vec<(String, PlanStep)> = all.collect();
         let (_, rejected) = all.iter().find(|(title, _)| title == rejected).unwrap();
         let proceeds = |(_, step): &&(String, PlanStep)| {
-            step != rejected && !waits_for(step, rejected, cluster, observed)
+            step != rejected && !waits_for(step, rejected, target, observed)
         };
         all.iter().filter(proceeds).map(|(title, _)| title.clone()).collect()
     }
@@ -190,10 +190,10 @@ mod tests {
 
     #[test]
     fn applies_fix_despite_other_rejections() {
-        let cluster = cluster(|_| {});
-        let observed = running(&cluster);
+        let target = cluster(|_| {});
+        let observed = running(&target);
         for rejected in USED.into_iter().chain(["PodDisruptionBudget events"]) {
-            let applied = applied(&cluster, &observed, rejected);
+            let applied = applied(&target, &observed, rejected);
             assert!(applied.contains(&"StatefulSet events-brokers".to_owned()), "{rejected}");
             assert_eq!(applied.len(), 6, "{rejected}");
         }
@@ -278,17 +278,17 @@ mod tests {
 
     #[test]
     fn restarts_only_unready_nodes_into_partial_spec() {
-        let cluster = cluster(|_| {});
-        let mut observed = running(&cluster);
+        let target = cluster(|_| {});
+        let mut observed = running(&target);
         let name = "events-brokers-0".to_owned();
         let (uid, why, exposed) = ("pod".to_owned(), "its image changed", 0);
         let restart =
             PlanStep::Kubernetes(KubeAction::Restart { pod: name.clone(), uid, why, exposed });
         let waits = |observed: &Observed| -> Vec<bool> {
             let rejected = ["ConfigMap", BUDGET].map(|kind| {
-                build(&cluster).into_iter().find(|object| object.api.kind == kind).unwrap()
+                build(&target).into_iter().find(|object| object.api.kind == kind).unwrap()
             });
-            let waits = rejected.map(|it| waits_for(&restart, &apply(it), &cluster, observed));
+            let waits = rejected.map(|it| waits_for(&restart, &apply(it), &target, observed));
             waits.to_vec()
         };
         assert_eq!(waits(&observed), [true, false]);
@@ -306,14 +306,14 @@ mod tests {
 
     #[test]
     fn pvc_stays_marked_while_broker_may_be_cordoned() {
-        let (cluster, observed) = (cluster(|_| {}), Observed::default());
+        let (target, observed) = (cluster(|_| {}), Observed::default());
         let cordon = |leaving| PlanStep::Kafka(AdminRequest::Cordon { brokers: vec![0], leaving });
         let mark = |leaving: bool| {
             let (name, mark) = ("data-events-brokers-0".to_owned(), leaving.then_some(REMOVING));
             PlanStep::Kubernetes(KubeAction::MarkLeaving { name, mark })
         };
         let waits =
-            |step: PlanStep, rejected: PlanStep| waits_for(&step, &rejected, &cluster, &observed);
+            |step: PlanStep, rejected: PlanStep| waits_for(&step, &rejected, &target, &observed);
         assert!(waits(mark(false), cordon(false)));
         assert!(waits(cordon(true), mark(true)));
     }

@@ -160,12 +160,14 @@ impl Record {
 }
 
 impl Request {
-    /// Leaves out the pools that `raw` no longer lists.
-    pub(crate) fn of(raw: &KafkaCluster, spec: &Spec) -> Self {
+    /// Leaves out the pools that `cluster` no longer lists.
+    pub(crate) fn of(cluster: &KafkaCluster, spec: &Spec) -> Self {
         let mut revision = Revision::of(spec);
-        revision.pools.retain(|name, _| raw.spec.node_pools.iter().any(|pool| pool.name == *name));
-        let retry = raw.annotations().get(RETRY).map(|value| fingerprint::compute(value));
-        Self { revision, retry, generation: raw.metadata.generation }
+        revision
+            .pools
+            .retain(|name, _| cluster.spec.node_pools.iter().any(|pool| pool.name == *name));
+        let retry = cluster.annotations().get(RETRY).map(|value| fingerprint::compute(value));
+        Self { revision, retry, generation: cluster.metadata.generation }
     }
 }
 

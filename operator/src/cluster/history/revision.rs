@@ -51,19 +51,19 @@ pub(crate) struct GoodRevision {
 }
 
 impl Revision {
-    pub(crate) fn of(cluster: &Spec) -> Self {
+    pub(crate) fn of(spec: &Spec) -> Self {
         let pool = |pool: &Pool| {
             let (resources, template) = (pool.resources.clone(), pool.template.clone());
             (pool.name.clone(), PoolRevision { resources, template, config: pool.config.clone() })
         };
-        let mut config = cluster.config.clone();
+        let mut config = spec.config.clone();
         config.retain(|name, _| is_reversible(name));
         Self {
-            image: cluster.image.clone(),
-            pull_policy: cluster.image_pull_policy.clone(),
-            pull_secrets: cluster.image_pull_secrets.clone(),
+            image: spec.image.clone(),
+            pull_policy: spec.image_pull_policy.clone(),
+            pull_secrets: spec.image_pull_secrets.clone(),
             config,
-            pools: cluster.pools.iter().map(pool).collect(),
+            pools: spec.pools.iter().map(pool).collect(),
         }
     }
 
@@ -122,23 +122,23 @@ impl GoodRevision {
             && (self.own_architecture.contains(pool) || !next.own_architecture.contains(pool))
     }
 
-    /// Returns `cluster` with the reversible settings of this revision.
-    pub(crate) fn restore(&self, mut cluster: Spec) -> Spec {
+    /// Returns `spec` with the reversible settings of this revision.
+    pub(crate) fn restore(&self, mut spec: Spec) -> Spec {
         let Revision { image, pull_policy, pull_secrets, config, pools } = &self.revision;
-        if cluster.image != *image && !self.has_console {
-            cluster = cluster.without_console();
+        if spec.image != *image && !self.has_console {
+            spec = spec.without_console();
         }
         // Keeps a restored image out of the history of default images.
-        cluster.image_given |= cluster.image != *image;
-        cluster.image.clone_from(image);
+        spec.image_given |= spec.image != *image;
+        spec.image.clone_from(image);
 
-        cluster.image_pull_policy.clone_from(pull_policy);
-        cluster.image_pull_secrets.clone_from(pull_secrets);
-        let kept = safer_configs(&cluster.config, config);
+        spec.image_pull_policy.clone_from(pull_policy);
+        spec.image_pull_secrets.clone_from(pull_secrets);
+        let kept = safer_configs(&spec.config, config);
         let is_restored = |name: &str| is_reversible(name) && kept.iter().all(|it| *it != name);
-        cluster.config.retain(|name, _| !is_restored(name));
-        cluster.config.extend(config.clone().into_iter().filter(|(name, _)| is_restored(name)));
-        for pool in &mut cluster.pools {
+        spec.config.retain(|name, _| !is_restored(name));
+        spec.config.extend(config.clone().into_iter().filter(|(name, _)| is_restored(name)));
+        for pool in &mut spec.pools {
             if let Some(PoolRevision { resources, template, config }) =
                 pools.get(&pool.name).cloned()
             {
@@ -146,7 +146,7 @@ impl GoodRevision {
                 pool.own_architecture = self.own_architecture.contains(&pool.name);
             }
         }
-        cluster
+        spec
     }
 }
 

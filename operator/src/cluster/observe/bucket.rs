@@ -21,10 +21,10 @@ const CONCURRENCY: usize = 32;
 const RESPONSE_BYTES_MAX: usize = 128 << 10;
 
 /// Queries the ready nodes of a cluster that has a bucket.
-pub(crate) async fn query(io: &dyn Io, cluster: &Target, observed: &Observed) -> Vec<NodeReport> {
-    let Some(settings) = &cluster.bucket else { return Vec::new() };
+pub(crate) async fn query(io: &dyn Io, target: &Target, observed: &Observed) -> Vec<NodeReport> {
+    let Some(settings) = &target.bucket else { return Vec::new() };
     let mut queries = Vec::new();
-    for (id, pool) in cluster.nodes() {
+    for (id, pool) in target.nodes() {
         let Some(pod) = observed.pods.get(&pool.pod(id)).filter(|pod| is_serving(pod)) else {
             continue;
         };

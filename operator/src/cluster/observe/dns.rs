@@ -36,9 +36,9 @@ pub(crate) async fn unresolved(
     join_all(lookups).await.into_iter().flatten().collect()
 }
 
-async fn name_if_stale(io: &dyn Io, cluster: &Spec, pod: &Pod) -> Option<String> {
+async fn name_if_stale(io: &dyn Io, spec: &Spec, pod: &Pod) -> Option<String> {
     let (name, ips) = (pod.name_any(), pod.status.as_ref()?.pod_ips.as_ref()?);
-    let lookup = timeout(LOOKUP_TIMEOUT, io.resolve(host(cluster, &name))).await;
+    let lookup = timeout(LOOKUP_TIMEOUT, io.resolve(host(spec, &name))).await;
     let Ok(addresses) = lookup else { return Some(name) };
     let resolved: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     (!ips.iter().any(|own| resolved.contains(&own.ip))).then_some(name)

@@ -19,37 +19,36 @@ const POLICIES_MAX: u32 = 1000;
 /// Fails if an API request fails.
 pub(super) async fn read(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     admitted: &Spec,
 ) -> kube::Result<EgressInputs> {
     let mut inputs = EgressInputs::default();
-    if cluster.network_policy {
-        let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), &cluster.namespace);
+    if spec.network_policy {
+        let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), &spec.namespace);
         for policy in api.list(&ListParams::default().limit(POLICIES_MAX)).await? {
-            inputs.add_policy(cluster, policy);
+            inputs.add_policy(spec, policy);
         }
     }
     if inputs.isolating.is_empty() {
         return Ok(inputs);
     }
-    let api: Api<KafkaClusterLink> = Api::namespaced(client.clone(), &cluster.namespace);
+    let api: Api<KafkaClusterLink> = Api::namespaced(client.clone(), &spec.namespace);
     let links = match api.list(&ListParams::default()).await {
         // The CRD is optional.
         Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
         links => links?.items,
     };
     for link in links {
-        if link.spec.cluster_ref.name == cluster.name && link.metadata.deletion_timestamp.is_none()
-        {
+        if link.spec.cluster_ref.name == spec.name && link.metadata.deletion_timestamp.is_none() {
             inputs.add_source(&link.spec.source);
         }
     }
-    let keys = &services(cluster, &inputs) | &services(admitted, &inputs);
+    let keys = &services(spec, &inputs) | &services(admitted, &inputs);
     for key in keys {
         match Api::<Service>::namespaced(client.clone(), &key.0).get(&key.1).await {
             // A namespace-scoped operator may not read the Services of other namespaces.
             Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => {}
-            service => inputs.services.extend(service?.spec.map(|spec| (key, spec))),
+            service => inputs.services.extend(service?.spec.map(|it| (key, it))),
         }
     }
     Ok(inputs)

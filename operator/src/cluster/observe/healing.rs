@@ -16,13 +16,13 @@ const HOSTNAME: &str = "kubernetes.io/hostname";
 const NAME_FIELD: &str = "metadata.name";
 
 /// Sends requests only for unschedulable pods. A failure does not stop the reconciliation.
-pub(crate) async fn read(context: &Context, cluster: &Spec, observed: &Observed) -> HealingState {
+pub(crate) async fn read(context: &Context, spec: &Spec, observed: &Observed) -> HealingState {
     let mut state = context.cordoned.get();
-    if !cluster.self_healing.rebuild_lost_brokers {
+    if !spec.self_healing.rebuild_lost_brokers {
         return state;
     }
     for (name, pod) in &observed.pods {
-        let node = cluster.pools.iter().find_map(|pool| Some((pool.node_id(name)?, pool)));
+        let node = spec.pools.iter().find_map(|pool| Some((pool.node_id(name)?, pool)));
         let Some((id, pool)) = node.filter(|_| unschedulable(pod).is_some()) else { continue };
         let Some(claim) = observed.claims.get(&pool.claim(id)) else { continue };
         match Box::pin(deleted_node(&context.client, claim)).await {

@@ -23,13 +23,13 @@ const FAILURE_AGE_MAX: SignedDuration = SignedDuration::from_secs(10);
 /// Fills in [`ClusterState::moves`]. A failure blocks only the moves.
 pub(crate) async fn load(
     context: &Context,
-    resource: &KafkaCluster,
-    cluster: &Target,
+    cluster: &KafkaCluster,
+    target: &Target,
     state: &mut ClusterState,
 ) {
     let Some(live) = state.live.as_ref().filter(|it| it.quorum.leader.is_some()) else { return };
-    let (key, now) = (key_of(resource), state.observed.at);
-    let mut moves = match context.moves.load(&context.client, resource).await {
+    let (key, now) = (key_of(cluster), state.observed.at);
+    let mut moves = match context.moves.load(&context.client, cluster).await {
         Ok(moves) => moves,
         Err(error) => {
             state.moves.failure = Some((now, error.to_string()));
@@ -52,22 +52,22 @@ pub(crate) async fn load(
     moves.requirements = context.admins.connections().requirements().get(&key);
     moves.failure.take_if(|(at, _)| now.duration_since(*at) > FAILURE_AGE_MAX);
     state.moves = moves;
-    if let Some(targets) = replan(context, cluster, state).await {
+    if let Some(targets) = replan(context, target, state).await {
         state.moves.targets = targets.ok().map(Arc::new);
     }
-    track(cluster, state);
-    context.moves.insert(resource, state.moves.clone());
+    track(target, state);
+    context.moves.insert(cluster, state.moves.clone());
 }
 
 /// Runs the planner if the last plan is outdated.
 async fn replan(
     context: &Context,
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
 ) -> Option<Result<Targets, tokio::task::JoinError>> {
-    let basis = outdated(&MoveView::new(cluster, state)?)?;
+    let basis = outdated(&MoveView::new(target, state)?)?;
     let _permit = context.moves.planner.lock().await;
-    let job = PlanJob::new(&MoveView::new(cluster, state)?, basis);
+    let job = PlanJob::new(&MoveView::new(target, state)?, basis);
     let planned = spawn_blocking(|| job.run()).await;
     Some(planned.inspect_err(|error| tracing::error!(%error, "failed to plan replica moves")))
 }

@@ -20,20 +20,20 @@ const AUTO_EXPAND_INTERVAL: Duration = Duration::from_secs(15);
 /// Returns the last snapshot without waiting for any broker.
 pub(crate) fn snapshot(
     context: &Context,
-    resource: &KafkaCluster,
-    cluster: &Spec,
+    cluster: &KafkaCluster,
+    spec: &Spec,
     state: &ClusterState,
 ) -> Arc<Usage> {
-    let (key, cache) = (key_of(resource), context.admins.connections().usage());
-    let brokers = state.observed.broker_addresses(cluster).into_iter().filter_map(|(id, kafka)| {
+    let (key, cache) = (key_of(cluster), context.admins.connections().usage());
+    let brokers = state.observed.broker_addresses(spec).into_iter().filter_map(|(id, kafka)| {
         let http = SocketAddr::new(kafka.ip(), HTTP_PORT.try_into().ok()?);
         Some((id, BrokerEndpoints { kafka, http }))
     });
-    let expands = cluster.pools.iter().any(|pool| pool.auto_expand.is_some());
+    let expands = spec.pools.iter().any(|pool| pool.auto_expand.is_some());
     let targets = Targets {
         brokers: brokers.collect(),
         ready_pods: state.observed.pods.values().filter(|pod| is_serving(pod)).count(),
-        generation: resource.metadata.generation,
+        generation: cluster.metadata.generation,
         idle_interval: if expands { AUTO_EXPAND_INTERVAL } else { IDLE_INTERVAL },
     };
     let usage = context.io.usage(cache, &key, &context.admins.get(&key), targets);

@@ -38,11 +38,11 @@ const ANNOTATION_DEADLINE: SignedDuration = SignedDuration::from_secs(50);
 
 /// Returns an endpoint's host and port, if they are known and valid.
 fn external_address(
-    cluster: &Spec,
+    spec: &Spec,
     endpoint: Endpoint<'_>,
     observed: &Observed,
 ) -> Option<(String, u16)> {
-    let service = || service(cluster, endpoint, observed);
+    let service = || service(spec, endpoint, observed);
     let pod = endpoint.broker.and_then(|(id, pool)| observed.pods.get(&pool.pod(id)));
     let port =
         endpoint.port().map_or_else(|| node_port(&service()?), |it| u16::try_from(it).ok())?;
@@ -56,16 +56,16 @@ fn external_address(
 
 /// Returns an endpoint's address as `host:port`, if known.
 pub(crate) fn resolve(
-    cluster: &Target,
+    target: &Target,
     endpoint: Endpoint<'_>,
     observed: &Observed,
 ) -> Option<String> {
-    external_address(cluster, endpoint, observed).map(|(host, port)| join_host_port(&host, port))
+    external_address(target, endpoint, observed).map(|(host, port)| join_host_port(&host, port))
 }
 
 /// A Service that cannot be parsed counts as missing, so nothing advertises its address.
-fn service(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) -> Option<Service> {
-    let live = observed.objects.get(&("Service".to_owned(), endpoint.name(cluster)))?;
+fn service(spec: &Spec, endpoint: Endpoint<'_>, observed: &Observed) -> Option<Service> {
+    let live = observed.objects.get(&("Service".to_owned(), endpoint.name(spec)))?;
     Service::deserialize(live).ok()
 }
 
@@ -81,24 +81,21 @@ type EarlierAddresses<'a> = BTreeMap<(&'a str, String), Option<(String, u16)>>;
 /// shared: the kind of address that some broker still has.
 ///
 /// Admission cannot hold such an edit, since the addresses exist only once it is applied.
-pub(super) fn earlier_addresses<'a>(
-    cluster: &'a Spec,
-    observed: &Observed,
-) -> EarlierAddresses<'a> {
+pub(super) fn earlier_addresses<'a>(spec: &'a Spec, observed: &Observed) -> EarlierAddresses<'a> {
     let brokers = |listener: &'a Listener| {
-        let all = endpoints::of_listener(cluster, listener).into_iter();
+        let all = endpoints::of_listener(spec, listener).into_iter();
         all.filter_map(|it| it.broker.map(|(id, pool)| (it, pool.pod(id))))
     };
-    let address_of = |endpoint| external_address(cluster, endpoint, observed);
-    let port_of = |endpoint| node_port(&service(cluster, endpoint, observed)?);
+    let address_of = |endpoint| external_address(spec, endpoint, observed);
+    let port_of = |endpoint| node_port(&service(spec, endpoint, observed)?);
     let shared = LazyCell::new(|| {
         let mut seen = BTreeSet::new();
-        let all = cluster.listeners.iter().flat_map(brokers).filter_map(|(it, _)| address_of(it));
+        let all = spec.listeners.iter().flat_map(brokers).filter_map(|(it, _)| address_of(it));
         all.filter(|address| !seen.insert(address.clone())).collect::<BTreeSet<_>>()
     });
     let mut earlier = BTreeMap::new();
     for listener in
-        cluster.listeners.iter().filter(|it| it.effective_type() == ListenerType::LoadBalancer)
+        spec.listeners.iter().filter(|it| it.effective_type() == ListenerType::LoadBalancer)
     {
         let name = listeners::name_of(listener);
         let pods =
@@ -165,23 +162,23 @@ pub(crate) fn node_address(node: &Host) -> Option<String> {
 
 /// Whether addresses of Kubernetes nodes are needed.
 #[must_use]
-pub(crate) fn needs_node_addresses(cluster: &Spec, observed: &Observed) -> bool {
-    let mut listeners = cluster.listeners.iter();
+pub(crate) fn needs_node_addresses(spec: &Spec, observed: &Observed) -> bool {
+    let mut listeners = spec.listeners.iter();
     listeners.any(|it| {
         it.effective_type() == ListenerType::NodePort
             && it.host.is_none()
             && it.advertised_host.is_none()
-    }) || earlier_hosts(cluster, observed).next().is_some()
+    }) || earlier_hosts(spec, observed).next().is_some()
 }
 
-fn earlier_hosts<'a>(cluster: &'a Spec, observed: &'a Observed) -> impl Iterator<Item = String> {
-    earlier_addresses(cluster, observed).into_values().flatten().map(|(host, _)| host)
+fn earlier_hosts<'a>(spec: &'a Spec, observed: &'a Observed) -> impl Iterator<Item = String> {
+    earlier_addresses(spec, observed).into_values().flatten().map(|(host, _)| host)
 }
 
 /// Returns a broker's `advertised.listeners` and whether all addresses are final. Unknown addresses
 /// fall back to the in-cluster address.
 pub(super) fn advertised(
-    cluster: &Target,
+    target: &Target,
     id: i32,
     pool: &Pool,
     observed: &Observed,
@@ -190,18 +187,18 @@ pub(super) fn advertised(
     let (node_id, pod) = (id.to_string(), pool.pod(id));
     let mut is_complete = true;
     let mut all = Vec::new();
-    for (name, port) in listeners::of_pool(cluster, pool) {
+    for (name, port) in listeners::of_pool(target, pool) {
         let listener =
-            listeners::for_clients(cluster, &name).filter(|it| listeners::has_dynamic_address(it));
+            listeners::for_clients(target, &name).filter(|it| listeners::has_dynamic_address(it));
         let endpoint = listener.map(|listener| Endpoint { listener, broker: Some((id, pool)) });
         let earlier = listener.and_then(|it| earlier.get(&(it.name.as_str(), pod.clone())));
         let dynamic = match earlier {
             Some(earlier) => earlier.as_ref().map(|(host, port)| join_host_port(host, *port)),
-            None => endpoint.and_then(|it| resolve(cluster, it, observed)),
+            None => endpoint.and_then(|it| resolve(target, it, observed)),
         };
         is_complete &= listener.is_none() || dynamic.is_some() && earlier.is_none();
         let address = dynamic.unwrap_or_else(|| {
-            let (host, port) = listeners::address(cluster, &name, port, &node_id, &pod);
+            let (host, port) = listeners::address(target, &name, port, &node_id, &pod);
             format!("{host}:{port}")
         });
         all.push(format!("{name}://{address}"));
@@ -234,21 +231,21 @@ fn join_host_port(host: &str, port: u16) -> String {
 }
 
 /// The brokers that wait for their addresses, with their pools.
-fn dynamic_brokers(cluster: &Target) -> impl Iterator<Item = (i32, &Pool)> {
-    cluster.nodes().filter(move |(_, pool)| listeners::has_dynamic_addresses(cluster, pool))
+fn dynamic_brokers(target: &Target) -> impl Iterator<Item = (i32, &Pool)> {
+    target.nodes().filter(move |(_, pool)| listeners::has_dynamic_addresses(target, pool))
 }
 
 /// Returns the actions that annotate waiting pods with their addresses.
 #[must_use]
-pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAction> {
-    let earlier = earlier_addresses(cluster, observed);
+pub(crate) fn address_actions(target: &Target, observed: &Observed) -> Vec<KubeAction> {
+    let earlier = earlier_addresses(target, observed);
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
         let is_scheduled = pod.spec.as_ref()?.node_name.is_some();
         let is_terminating = pod.metadata.deletion_timestamp.is_some();
         // A pod from another revision may have other listeners and would fail to start.
-        let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
+        let sockets = format!("listeners={}", listeners::sockets(target, pool));
         let config = pod.annotations().get(CONFIG)?;
         let same_listeners = config.lines().any(|line| line == sockets);
         if has_addresses
@@ -260,7 +257,7 @@ pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<Kube
             return None;
         }
         let age = pods::runs_for(pod, BROKER_CONTAINER, observed.at).unwrap_or_default();
-        let (addresses, is_complete) = advertised(cluster, id, pool, observed, &earlier);
+        let (addresses, is_complete) = advertised(target, id, pool, observed, &earlier);
         let is_due = is_complete || age >= LOAD_BALANCER_TIMEOUT;
         (is_due && age < ANNOTATION_DEADLINE).then(|| KubeAction::SetAddresses {
             pod: pod.name_any(),
@@ -268,13 +265,13 @@ pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<Kube
             addresses,
         })
     };
-    dynamic_brokers(cluster).filter_map(action).collect()
+    dynamic_brokers(target).filter_map(action).collect()
 }
 
 /// Marks brokers for a restart if they advertise outdated addresses.
-pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Target, observed: &Observed) {
-    let earlier = earlier_addresses(cluster, observed);
-    for (id, pool) in dynamic_brokers(cluster) {
+pub(crate) fn mark_outdated(nodes: &mut [Node], target: &Target, observed: &Observed) {
+    let earlier = earlier_addresses(target, observed);
+    for (id, pool) in dynamic_brokers(target) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
         if pod.phase != PodState::Ready || pod.outdated.is_some() {
@@ -282,7 +279,7 @@ pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Target, observed: &Obs
         }
         let current =
             observed.pods.get(&pod.name).and_then(|pod| pod.annotations().get(ADVERTISED));
-        let (addresses, is_complete) = advertised(cluster, id, pool, observed, &earlier);
+        let (addresses, is_complete) = advertised(target, id, pool, observed, &earlier);
         if is_complete && current != Some(&addresses) {
             pod.outdated = Some(MOVED);
         }
@@ -291,18 +288,18 @@ pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Target, observed: &Obs
 
 /// Returns the external hosts as certificate SANs.
 #[must_use]
-pub(crate) fn hosts(cluster: &Spec, observed: &Observed) -> BTreeSet<String> {
+pub(crate) fn hosts(spec: &Spec, observed: &Observed) -> BTreeSet<String> {
     let name = |endpoint: Endpoint<'_>| {
         if let (Some(domain), Some(_)) = (listeners::domain(endpoint.listener), endpoint.broker) {
             return Some(format!("*.{domain}"));
         }
-        let allocated = || Some(external_address(cluster, endpoint, observed)?.0);
+        let allocated = || Some(external_address(spec, endpoint, observed)?.0);
         let host = endpoint.host().or_else(allocated)?;
         // Certificates store IP addresses in canonical form.
         Some(host.parse::<IpAddr>().map_or(host, |address| address.to_string()))
     };
     // Brokers that left the spec serve clients until they are empty.
-    let mut running = cluster.clone();
+    let mut running = spec.clone();
     for pool in &mut running.pools {
         super::scale::keep(pool, observed);
     }
@@ -310,32 +307,32 @@ pub(crate) fn hosts(cluster: &Spec, observed: &Observed) -> BTreeSet<String> {
 }
 
 /// Whether the endpoint needs a load balancer that has no address yet.
-pub(crate) fn is_pending(cluster: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bool {
+pub(crate) fn is_pending(target: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bool {
     endpoint.listener.effective_type() == ListenerType::LoadBalancer
-        && service(cluster, endpoint, observed)
+        && service(target, endpoint, observed)
             .is_none_or(|it| load_balancer_hosts(&it).next().is_none())
 }
 
 /// Describes the first load balancer that has no address.
 #[must_use]
-pub(crate) fn pending_load_balancer(cluster: &Target, observed: &Observed) -> Option<String> {
-    let endpoint = endpoints::all(cluster).find(|it| is_pending(cluster, *it, observed))?;
+pub(crate) fn pending_load_balancer(target: &Target, observed: &Observed) -> Option<String> {
+    let endpoint = endpoints::all(target).find(|it| is_pending(target, *it, observed))?;
     Some(format!(
         "listener {} is not reachable externally yet: Service {} has no load balancer; waiting \
          for the platform to provision one",
         endpoint.listener.name,
-        endpoint.name(cluster)
+        endpoint.name(target)
     ))
 }
 
 /// Returns the addresses that several endpoints share.
 pub(crate) fn duplicates<'a>(
-    cluster: &'a Target,
+    target: &'a Target,
     observed: &Observed,
 ) -> BTreeMap<String, Vec<Endpoint<'a>>> {
     let mut all: BTreeMap<String, Vec<Endpoint<'a>>> = BTreeMap::new();
-    for endpoint in endpoints::all(cluster) {
-        if let Some(address) = resolve(cluster, endpoint, observed) {
+    for endpoint in endpoints::all(target) {
+        if let Some(address) = resolve(target, endpoint, observed) {
             all.entry(address).or_default().push(endpoint);
         }
     }
@@ -345,17 +342,17 @@ pub(crate) fn duplicates<'a>(
 
 /// Returns the condition reason and message for an address that cannot work.
 #[must_use]
-pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(Reason, String)> {
+pub(crate) fn error(target: &Target, observed: &Observed) -> Option<(Reason, String)> {
     let overflows = |it: &Endpoint<'_>| it.port().is_some_and(|port| u16::try_from(port).is_err());
-    if let Some(endpoint) = endpoints::all(cluster).find(overflows) {
-        let (service, listener) = (endpoint.name(cluster), &endpoint.listener.name);
+    if let Some(endpoint) = endpoints::all(target).find(overflows) {
+        let (service, listener) = (endpoint.name(target), &endpoint.listener.name);
         let message = format!(
             "the advertised port for Service {service} exceeds 65535: lower advertisedPort of \
              listener {listener}"
         );
         return Some((Reason::InvalidAddress, message));
     }
-    let (address, sharing) = duplicates(cluster, observed).pop_first()?;
+    let (address, sharing) = duplicates(target, observed).pop_first()?;
     let [first, second, ..] = sharing.as_slice() else { return None };
     let advice = if first.listener.name != second.listener.name {
         "give the listeners different hosts or ports"
@@ -369,7 +366,7 @@ pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(Reason, St
     } else {
         "put {nodeId} in advertisedHost or advertisedPort"
     };
-    let (first, second) = (first.name(cluster), second.name(cluster));
+    let (first, second) = (first.name(target), second.name(target));
     let message = format!(
         "Services {first} and {second} are both advertised as {address}, so clients cannot reach \
          every broker: {advice}"

@@ -101,10 +101,10 @@ impl Admitted {
         desired::pending_changes(self, state)
     }
 
-    fn of(resource: &KafkaCluster, spec: Spec) -> Self {
+    fn of(cluster: &KafkaCluster, spec: Spec) -> Self {
         Self {
             recorded: NodeSettings::of(&spec),
-            request: Request::of(resource, &spec),
+            request: Request::of(cluster, &spec),
             certified: Box::new(spec.clone()),
             spec: Box::new(spec),
             hibernates: false,

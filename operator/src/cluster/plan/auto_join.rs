@@ -14,14 +14,14 @@ use crate::cluster::spec::{Pool, image};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
-/// Whether the pod template keeps auto-join. `cluster` must not include surplus nodes yet.
+/// Whether the pod template keeps auto-join. `target` must not include surplus nodes yet.
 #[must_use]
-pub(crate) fn is_enabled(cluster: &Target, observed: &Observed) -> bool {
+pub(crate) fn is_enabled(target: &Target, observed: &Observed) -> bool {
     let sets = &observed.stateful_sets;
     let templates = sets.values().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
     let pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
     // Once a StatefulSet and its pods are deleted, only the voters show an earlier scale-up.
-    let is_observer = |id| !cluster.known_voters.is_empty() && !cluster.known_voters.contains(&id);
+    let is_observer = |id| !target.known_voters.is_empty() && !target.known_voters.contains(&id);
     let is_scaled = |pool: &Pool| match observed.replicas(pool) {
         Some(replicas) => {
             replicas != pool.replicas
@@ -29,9 +29,9 @@ pub(crate) fn is_enabled(cluster: &Target, observed: &Observed) -> bool {
         }
         None => !sets.is_empty() && pool.replicas > 0,
     };
-    cluster.scaling.auto_join
+    target.scaling.auto_join
         && !templates.chain(pods).any(is_disabled)
-        && !cluster.pools.iter().any(|pool| pool.controller && is_scaled(pool))
+        && !target.pools.iter().any(|pool| pool.controller && is_scaled(pool))
 }
 
 /// Whether a controller's pod adds itself to the quorum.
@@ -69,10 +69,9 @@ pub(crate) fn runs_current_template(pod: &Pod, observed: &Observed) -> bool {
 
 /// Returns a restart reason for a controller that stays without a vote but would rejoin.
 #[must_use]
-pub(crate) fn restart_reason(cluster: &Target, id: i32, pod: &Pod) -> Option<&'static str> {
-    let is_standby = !cluster.votes(id)
-        && !cluster.voters.contains(&id)
-        && !cluster.scaling.surplus.contains(&id);
+pub(crate) fn restart_reason(target: &Target, id: i32, pod: &Pod) -> Option<&'static str> {
+    let is_standby =
+        !target.votes(id) && !target.voters.contains(&id) && !target.scaling.surplus.contains(&id);
     (is_standby && joins(pod)).then_some("it no longer votes and would rejoin the quorum")
 }
 

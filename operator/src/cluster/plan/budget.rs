@@ -39,17 +39,17 @@ pub(crate) struct Resident<'a> {
 }
 
 /// Returns the budget for the observed state. It stays open or closed if Kafka's state is unknown.
-pub(super) fn desired(cluster: &Target, state: &ClusterState) -> Budget {
+pub(super) fn desired(target: &Target, state: &ClusterState) -> Budget {
     let (observed, live) = (&state.observed, state.live.as_ref());
-    let nodes = nodes(cluster, observed);
+    let nodes = nodes(target, observed);
     if nodes.len() == 1 {
         return Budget::UNRESTRICTED;
     }
-    let residents = residents(cluster, observed);
+    let residents = residents(target, observed);
     // Kubernetes evicts a pending pod regardless of the budget.
     let unready = residents.iter().filter(|it| !pods::is_serving(it.pod) && !is_pending(it.pod));
     let (stopped, working): (Vec<_>, Vec<_>) = unready.partition(|it| is_stopped(it, live));
-    let down = live.map(|live| unavailable(cluster, observed, &nodes, live));
+    let down = live.map(|live| unavailable(target, observed, &nodes, live));
     let known = live.zip(down.as_ref());
     let tolerable = known.filter(|(live, down)| may_be_down(live, down));
     // The names of that many pods would leave them unprotected after they have recovered.
@@ -66,37 +66,37 @@ pub(super) fn desired(cluster: &Target, state: &ClusterState) -> Budget {
         None => {
             exempt.is_empty()
                 && observed.budget().is_none_or(|it| it.is_open)
-                && dns::cached_by_clients(cluster, observed).is_empty()
+                && dns::cached_by_clients(target, observed).is_empty()
         }
     };
     if let Some((live, down)) = tolerable.filter(|_| !is_open) {
-        let hosts = hosts_by_precedence(cluster, state, &residents);
+        let hosts = hosts_by_precedence(target, state, &residents);
         let drained = hosts.iter().flat_map(|host| residents.iter().filter(|it| it.host == *host));
         // Karpenter taints only a Kubernetes node whose pods the budget lets it evict.
         let turns = take_turns(working.iter().map(|it| it.host), observed);
         let working = turns.iter().flat_map(|host| working.iter().filter(|it| it.host == *host));
         let candidates = drained.filter(|it| !is_pending(it.pod)).chain(working.copied());
-        exempt.extend(exemptions(cluster, observed, live, down, candidates));
+        exempt.extend(exemptions(target, observed, live, down, candidates));
     }
     Budget { is_open, exempt, exempts_unready }
 }
 
 /// Returns the nodes that are [`impaired`], or may be out of their clients' reach.
 pub(crate) fn unavailable(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     nodes: &[Node],
     live: &KafkaState,
 ) -> BTreeSet<i32> {
-    let mut all = impaired(cluster, observed, nodes, live);
-    let cached = dns::cached_by_clients(cluster, observed);
-    all.extend(cached.keys().filter_map(|pod| node_id(cluster, pod)));
+    let mut all = impaired(target, observed, nodes, live);
+    let cached = dns::cached_by_clients(target, observed);
+    all.extend(cached.keys().filter_map(|pod| node_id(target, pod)));
     all
 }
 
 /// Returns the nodes that are down or lag. A failing sidecar does not count.
 pub(crate) fn impaired(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     nodes: &[Node],
     live: &KafkaState,
@@ -107,24 +107,24 @@ pub(crate) fn impaired(
             || live.brokers.get(&node.id).is_some_and(|it| it.fenced)
             || node.controller && !live.quorum.is_caught_up_voter(node.id)
     };
-    let evicted = observed.evicted_pods().into_iter().filter_map(|pod| node_id(cluster, &pod));
+    let evicted = observed.evicted_pods().into_iter().filter_map(|pod| node_id(target, &pod));
     let lagging = live.partitions.iter().flat_map(Partition::out_of_sync_replicas);
     let down = nodes.iter().filter(is_down).map(|it| it.id);
     down.chain(evicted).chain(lagging).chain(live.quorum_status().lagging).collect()
 }
 
-pub(crate) fn residents<'a>(cluster: &Target, observed: &'a Observed) -> Vec<Resident<'a>> {
+pub(crate) fn residents<'a>(target: &Target, observed: &'a Observed) -> Vec<Resident<'a>> {
     let resident = |id: i32, pod: &'a Pod| {
         let host = pod.spec.as_ref()?.node_name.as_deref()?;
         pod.metadata.deletion_timestamp.is_none().then_some(Resident { id, pod, host })
     };
-    cluster.nodes().filter_map(|(id, it)| resident(id, observed.pods.get(&it.pod(id))?)).collect()
+    target.nodes().filter_map(|(id, it)| resident(id, observed.pods.get(&it.pod(id))?)).collect()
 }
 
 /// Returns the Kubernetes nodes with the volume of a pod that cannot be scheduled. Such a node is
 /// probably half drained.
-pub(crate) fn awaited_hosts<'a>(cluster: &Target, observed: &'a Observed) -> BTreeSet<&'a str> {
-    let hosts = cluster.nodes().filter_map(|(id, pool)| {
+pub(crate) fn awaited_hosts<'a>(target: &Target, observed: &'a Observed) -> BTreeSet<&'a str> {
+    let hosts = target.nodes().filter_map(|(id, pool)| {
         pods::unschedulable(observed.pods.get(&pool.pod(id))?)?;
         observed.claims.get(&pool.claim(id))?.annotations().get(SELECTED_NODE)
     });
@@ -136,36 +136,36 @@ pub(crate) fn awaited_hosts<'a>(cluster: &Target, observed: &'a Observed) -> BTr
 ///
 /// An eviction under an open budget changes the budget's resource version, so that closing it fails
 /// and ends the reconciliation. The eviction of an exempt pod leaves no such trace.
-pub(super) fn close_for_steps(schedule: &mut Schedule, cluster: &Target, state: &ClusterState) {
+pub(super) fn close_for_steps(schedule: &mut Schedule, target: &Target, state: &ClusterState) {
     let observed = &state.observed;
     let is_working = |name: &String| is_working(name, observed);
-    let Some(current) = observed.budget().filter(|_| cluster.nodes().count() > 1) else { return };
+    let Some(current) = observed.budget().filter(|_| target.nodes().count() > 1) else { return };
     let steps = &mut schedule.steps;
     let restarted: BTreeSet<String> =
         steps.iter().filter_map(PlanStep::restarted_pod).cloned().collect();
-    let exempt = current.exempt.union(&cluster.budget.exempt).filter(|it| is_working(it));
-    let exempt: BTreeSet<i32> = exempt.filter_map(|it| node_id(cluster, it)).collect();
-    let outdates_exemptions = steps.iter().any(|it| endangers_quorum(it, &exempt, cluster));
+    let exempt = current.exempt.union(&target.budget.exempt).filter(|it| is_working(it));
+    let exempt: BTreeSet<i32> = exempt.filter_map(|it| node_id(target, it)).collect();
+    let outdates_exemptions = steps.iter().any(|it| endangers_quorum(it, &exempt, target));
     if !restarted.iter().any(is_working) && !outdates_exemptions {
         return;
     }
     steps.retain(|step| budget_object(step).is_none());
-    let closing = objects::budget_change(cluster, &Budget::default(), observed);
+    let closing = objects::budget_change(target, &Budget::default(), observed);
     steps.splice(..0, closing.map(PlanStep::Kubernetes));
     if current.exempt.difference(&restarted).chain(&observed.evicted_pods()).any(is_working) {
         steps.retain(|step| {
-            step.restarted_pod().is_none() && !endangers_quorum(step, &exempt, cluster)
+            step.restarted_pod().is_none() && !endangers_quorum(step, &exempt, target)
         });
         schedule.started = None;
     }
 }
 
 /// Whether a step changes the voters so that evicting the `exempt` nodes could stop the quorum.
-fn endangers_quorum(step: &PlanStep, exempt: &BTreeSet<i32>, cluster: &Target) -> bool {
+fn endangers_quorum(step: &PlanStep, exempt: &BTreeSet<i32>, target: &Target) -> bool {
     match step {
         PlanStep::Kafka(AdminRequest::AddVoter { id, .. }) => exempt.contains(id),
         PlanStep::Kafka(AdminRequest::RemoveVoter { id, .. }) => {
-            exempt.intersection(&cluster.known_voters).any(|it| it != id)
+            exempt.intersection(&target.known_voters).any(|it| it != id)
         }
         _ => false,
     }
@@ -198,7 +198,7 @@ fn budget_object(step: &PlanStep) -> Option<&Rendered> {
 /// Returns the Kubernetes nodes that may be waiting for an eviction. Some tools cordon many nodes
 /// and then drain one, so the nodes take turns.
 fn hosts_by_precedence<'a>(
-    cluster: &Target,
+    target: &Target,
     state: &'a ClusterState,
     residents: &[Resident<'a>],
 ) -> Vec<&'a str> {
@@ -207,7 +207,7 @@ fn hosts_by_precedence<'a>(
     let cordoned =
         take_turns(residents.iter().map(|it| it.host).filter(is_cordoned), &state.observed);
     let (half_drained, others): (Vec<_>, Vec<_>) =
-        awaited_hosts(cluster, &state.observed).into_iter().partition(is_cordoned);
+        awaited_hosts(target, &state.observed).into_iter().partition(is_cordoned);
     [half_drained, cordoned, others].concat()
 }
 
@@ -224,7 +224,7 @@ fn take_turns<'a>(hosts: impl Iterator<Item = &'a str>, observed: &Observed) -> 
 /// What the current budget allows can happen until it is replaced. A pod that conflicts with that
 /// becomes exempt only in the next reconciliation, which sees whether it did.
 fn exemptions<'a>(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: &KafkaState,
     down: &BTreeSet<i32>,
@@ -240,7 +240,7 @@ fn exemptions<'a>(
     }
     let current = observed.budget().unwrap_or(Budget::UNRESTRICTED);
     let at_risk = current.exempt.iter().filter(|pod| is_working(pod, observed));
-    all.extend(at_risk.filter_map(|pod| node_id(cluster, pod)));
+    all.extend(at_risk.filter_map(|pod| node_id(target, pod)));
     if current.is_open || !may_be_down(live, &all) { &chosen & &current.exempt } else { chosen }
 }
 
@@ -263,8 +263,8 @@ fn is_pending(pod: &Pod) -> bool {
     pod.status.as_ref().and_then(|it| it.phase.as_deref()) == Some("Pending")
 }
 
-fn node_id(cluster: &Target, pod: &str) -> Option<i32> {
-    cluster.pools.iter().find_map(|pool| pool.node_id(pod))
+fn node_id(target: &Target, pod: &str) -> Option<i32> {
+    target.pools.iter().find_map(|pool| pool.node_id(pod))
 }
 
 #[cfg(test)]

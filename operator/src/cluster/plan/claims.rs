@@ -18,15 +18,15 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::is_serving;
 
 /// Returns the steps that run before anything can block the reconciliation.
-pub(crate) fn steps(cluster: &Spec, observed: &Observed) -> Vec<PlanStep> {
+pub(crate) fn steps(spec: &Spec, observed: &Observed) -> Vec<PlanStep> {
     let sets = observed.stateful_sets.values().filter(|set| deletes_claims(set)).map(|set| {
         let policy = json!({"whenDeleted": "Retain", "whenScaled": "Retain"});
         let patch = json!({"spec": {"persistentVolumeClaimRetentionPolicy": policy}});
         KubeAction::patch(set, "PVC retention policy", patch)
     });
     let claims = observed.claims.iter().filter_map(|(name, claim)| {
-        let pool = cluster.pools.iter().find(|pool| pool.node_of_claim(name).is_some())?;
-        let patch = metadata_patch(cluster, pool, claim, observed)?;
+        let pool = spec.pools.iter().find(|pool| pool.node_of_claim(name).is_some())?;
+        let patch = metadata_patch(spec, pool, claim, observed)?;
         Some(KubeAction::patch(claim, "metadata", json!({"metadata": patch})))
     });
     sets.chain(claims).map(PlanStep::Kubernetes).collect()
@@ -40,7 +40,7 @@ fn deletes_claims(set: &StatefulSet) -> bool {
 }
 
 fn metadata_patch(
-    cluster: &Spec,
+    spec: &Spec,
     pool: &Pool,
     claim: &PersistentVolumeClaim,
     observed: &Observed,
@@ -55,9 +55,9 @@ fn metadata_patch(
     let pod = pool.node_of_claim(&claim.name_any()).and_then(|id| observed.pods.get(&pool.pod(id)));
     // A node only becomes ready on a volume of its own cluster.
     let is_confirmed = pod.is_some_and(is_serving);
-    let has_id = claim.annotations().get(CLUSTER_ID) == Some(&cluster.id);
+    let has_id = claim.annotations().get(CLUSTER_ID) == Some(&spec.id);
     if is_confirmed && !has_id {
-        patch["annotations"][CLUSTER_ID] = json!(cluster.id);
+        patch["annotations"][CLUSTER_ID] = json!(spec.id);
     }
     // If only brokers keep their PVCs, a new quorum would make them discard all partitions.
     if is_confirmed
@@ -67,17 +67,17 @@ fn metadata_patch(
     {
         patch["annotations"][QUORUM_FORMED] = json!("true");
     }
-    let is_cluster = |owner: &OwnerReference| owner.uid == cluster.owner.uid;
+    let is_cluster = |owner: &OwnerReference| owner.uid == spec.owner.uid;
     if !pool.delete_claim {
         owners.retain(|owner| !is_cluster(owner));
     } else if set.is_some() && has_id && !owners.iter().any(is_cluster) {
-        owners.push(OwnerReference { controller: None, ..cluster.owner.clone() });
+        owners.push(OwnerReference { controller: None, ..spec.owner.clone() });
     }
     if owners != claim.owner_references() {
         patch["ownerReferences"] = json!(owners);
     }
     if set.is_some() && !claim.labels().contains_key(labels::CLUSTER) {
-        for (name, value) in labels::without_instance(cluster, pool) {
+        for (name, value) in labels::without_instance(spec, pool) {
             patch["labels"][name] = json!(value);
         }
     }

@@ -23,14 +23,13 @@ pub(crate) const ADMIT_CLIENTS: &str = "kafka.barnabas.dev/admit-clients";
 /// The config that opens the client listeners of the brokers that started with the same value.
 pub(crate) const HOLD_TOKEN: &str = "barnabas.hold.token";
 
-/// Returns the hold to render. `spec` also has the pools that `cluster` excludes.
-pub(super) fn desired(spec: &Spec, cluster: &Target, state: &ClusterState) -> Option<ClientHold> {
+/// Returns the hold to render. `spec` also has the pools that `target` excludes.
+pub(super) fn desired(spec: &Spec, target: &Target, state: &ClusterState) -> Option<ClientHold> {
     if spec.pools.iter().any(|pool| pool.broker && !pod_specs(pool, &state.observed).is_empty()) {
         return current(spec, state);
     }
     let token = state.observed.at.as_millisecond().to_string();
-    (cluster.quorum_formed && cluster.has_users())
-        .then_some(ClientHold { token, is_released: false })
+    (target.quorum_formed && target.has_users()).then_some(ClientHold { token, is_released: false })
 }
 
 /// Returns the token for whose release the brokers wait.
@@ -100,11 +99,11 @@ mod tests {
 
     #[test]
     fn names_token_while_unready_for_another_cause() {
-        let mut cluster = three_node_cluster();
-        cluster.client_hold = Some(ClientHold { token: "7".to_owned(), is_released: false });
-        let (observed, live) = (running(&cluster), Some(healthy()));
+        let mut target = three_node_cluster();
+        target.client_hold = Some(ClientHold { token: "7".to_owned(), is_released: false });
+        let (observed, live) = (running(&target), Some(healthy()));
         let state = ClusterState { observed, live, ..ClusterState::default() };
-        let health = explain(Health::reconciling(Reason::Starting, "waiting"), &cluster, &state);
+        let health = explain(Health::reconciling(Reason::Starting, "waiting"), &target, &state);
         assert_eq!(health.reconciling, Some(Reason::Starting));
         assert!(health.message.ends_with("admit-clients=7"), "{}", health.message);
     }

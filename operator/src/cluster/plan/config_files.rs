@@ -24,16 +24,16 @@ use crate::reason::Reason;
 type Source<'a> = (&'a ObjectMeta, Option<&'a PodSpec>);
 
 /// Sets [`Pool::pinned_configs`] for each pool whose other settings are unchanged.
-pub(crate) fn pin(cluster: &mut Target, observed: &Observed) {
-    let all: Vec<_> = cluster.pools.iter().map(|pool| pinned(cluster, pool, observed)).collect();
-    for (pool, configs) in cluster.pools.iter_mut().zip(all) {
+pub(crate) fn pin(target: &mut Target, observed: &Observed) {
+    let all: Vec<_> = target.pools.iter().map(|pool| pinned(target, pool, observed)).collect();
+    for (pool, configs) in target.pools.iter_mut().zip(all) {
         pool.pinned_configs = configs;
     }
 }
 
 /// The config files of the StatefulSets' pod templates.
-pub(super) fn in_templates(cluster: &Target, observed: &Observed) -> Vec<Configs> {
-    let templates = cluster.pools.iter().filter_map(|pool| template(pool, observed));
+pub(super) fn in_templates(target: &Target, observed: &Observed) -> Vec<Configs> {
+    let templates = target.pools.iter().filter_map(|pool| template(pool, observed));
     distinct_files(templates.map(|(metadata, _)| metadata))
 }
 
@@ -42,7 +42,7 @@ pub(super) fn in_pods(observed: &Observed) -> Vec<Configs> {
     distinct_files(observed.pods.values().map(|pod| &pod.metadata))
 }
 
-fn pinned(cluster: &Target, pool: &Pool, observed: &Observed) -> Option<Configs> {
+fn pinned(target: &Target, pool: &Pool, observed: &Observed) -> Option<Configs> {
     let pods: Vec<&Pod> =
         pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id))).collect();
     // Nodes that cannot start may need the new values in their file.
@@ -59,18 +59,18 @@ fn pinned(cluster: &Target, pool: &Pool, observed: &Observed) -> Option<Configs>
         let mut configs = parse(annotations.get(CONFIG)?);
         configs.retain(|name, _| is_dynamic(name));
         // No cluster-wide value can stand in for these, because it would override the pools' own.
-        if configs.keys().any(|name| is_set_by_pool(cluster, name)) {
+        if configs.keys().any(|name| is_set_by_pool(target, name)) {
             return None;
         }
         let pool = Pool { pinned_configs: Some(configs), ..pool.clone() };
-        let is_unchanged = is_same_image(image::from_pod_spec(spec?)?, &cluster.image)
-            && *annotations.get(SETTINGS_FINGERPRINT)? == settings_fingerprint(cluster, &pool);
+        let is_unchanged = is_same_image(image::from_pod_spec(spec?)?, &target.image)
+            && *annotations.get(SETTINGS_FINGERPRINT)? == settings_fingerprint(target, &pool);
         pool.pinned_configs.filter(|_| is_unchanged)
     })
 }
 
-pub(super) fn is_set_by_pool(cluster: &Target, name: &str) -> bool {
-    cluster.pools.iter().any(|pool| pool.config.contains_key(name))
+pub(super) fn is_set_by_pool(target: &Target, name: &str) -> bool {
+    target.pools.iter().any(|pool| pool.config.contains_key(name))
 }
 
 /// Ignores the registry, which admission may have replaced with a mirror.

@@ -23,12 +23,12 @@ use crate::cluster::target::Target;
 
 /// Retains leaving brokers until they are cordoned. Returns a status message while waiting.
 pub(crate) fn hold(
-    cluster: &mut Target,
+    target: &mut Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Option<String> {
     let mut pending_ids = Vec::new();
-    for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
+    for pool in target.pools.iter_mut().filter(|pool| pool.broker) {
         let leaving = surplus(pool, observed);
         let is_marked = |id: i32| observed.claims.get(&pool.claim(id)).is_none_or(is_emptied);
         let cordoned = live.is_some_and(|live| live.cordoned) && leaving.clone().all(is_marked);
@@ -46,29 +46,29 @@ pub(crate) fn hold(
 /// Returns the leaving brokers to cordon. A cordon can keep clients from creating topics, so it
 /// waits until the removal is feasible and `spec.maintenance` admits it.
 #[must_use]
-pub(crate) fn admitted(cluster: &Target, state: &ClusterState) -> BTreeSet<i32> {
-    if cluster.leaving.is_empty() {
+pub(crate) fn admitted(target: &Target, state: &ClusterState) -> BTreeSet<i32> {
+    if target.leaving.is_empty() {
         return BTreeSet::new();
     }
     let is_empty = state.live.as_ref().is_some_and(|live| {
-        live.partitions.iter().flat_map(|it| &it.replicas).all(|id| !cluster.leaving.contains(id))
+        live.partitions.iter().flat_map(|it| &it.replicas).all(|id| !target.leaving.contains(id))
     });
     match is_empty.then_some(true).or(state.moves.targets.as_ref().and_then(|it| it.can_scale_in)) {
         Some(false) => BTreeSet::new(),
-        Some(true) if allows(cluster, state, ActionType::RemoveNodes) => cluster.leaving.clone(),
-        _ => marked(cluster, &cluster.leaving, &state.observed),
+        Some(true) if allows(target, state, ActionType::RemoveNodes) => target.leaving.clone(),
+        _ => marked(target, &target.leaving, &state.observed),
     }
 }
 
 /// Returns those of the `leaving` brokers whose removal has begun, or that never had a volume.
 #[must_use]
 pub(crate) fn marked(
-    cluster: &Target,
+    target: &Target,
     leaving: &BTreeSet<i32>,
     observed: &Observed,
 ) -> BTreeSet<i32> {
     let mut marked = leaving.clone();
-    for pool in &cluster.pools {
+    for pool in &target.pools {
         marked.retain(|id| {
             observed
                 .claims
@@ -82,17 +82,17 @@ pub(crate) fn marked(
 /// Returns the steps that cordon leaving and drained brokers and uncordon the rest.
 #[must_use]
 pub(crate) fn steps(
-    cluster: &Target,
+    target: &Target,
     leaving: &BTreeSet<i32>,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Vec<PlanStep> {
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return Vec::new() };
     let with_claim = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
-    let (to_cordon, others): (Vec<_>, Vec<_>) = cluster
+    let (to_cordon, others): (Vec<_>, Vec<_>) = target
         .nodes()
         .filter_map(with_claim)
-        .partition(|(id, _)| leaving.contains(id) || cluster.drained.contains(id));
+        .partition(|(id, _)| leaving.contains(id) || target.drained.contains(id));
     // A broker that never started is not registered, but is removed like the others.
     let is_registered = |(id, _): &&(i32, &PersistentVolumeClaim)| live.brokers.contains_key(id);
     let desired_mark = |id: i32, claim: &PersistentVolumeClaim| match live.partitions_left(id) {
@@ -123,21 +123,21 @@ pub(crate) fn steps(
     }
     steps.extend(cordon(marked.iter().map(|(id, _)| *id).collect(), false));
     steps.extend(marked.iter().map(|(_, claim)| mark(claim, None)));
-    steps.extend(stranded(cluster, observed, live).map(|claim| mark(claim, Some(MOVING))));
+    steps.extend(stranded(target, observed, live).map(|claim| mark(claim, Some(MOVING))));
     steps
 }
 
 /// The PVCs of stopped brokers to which Kafka still assigns replicas. The mark restarts them.
 fn stranded<'a>(
-    cluster: &'a Target,
+    target: &'a Target,
     observed: &'a Observed,
     live: &'a KafkaState,
 ) -> impl Iterator<Item = &'a PersistentVolumeClaim> {
     observed.claims.iter().filter_map(|(name, claim)| {
-        let mut pools = cluster.pools.iter().filter(|pool| pool.broker);
+        let mut pools = target.pools.iter().filter(|pool| pool.broker);
         let id = pools.find_map(|pool| pool.node_of_claim(name))?;
         let is_stranded = !is_moving(claim)
-            && cluster.pools.iter().all(|pool| !pool.has_node(id))
+            && target.pools.iter().all(|pool| !pool.has_node(id))
             && live.partitions.iter().any(|it| it.replicas.contains(&id));
         is_stranded.then_some(claim)
     })

@@ -29,7 +29,7 @@ enum Exposure {
 /// Whether a Service or route must stay unchanged. `desired` is `None` for a deletion. An object
 /// that cannot be parsed never stays, because it may grant access that the spec has removed.
 pub(super) fn is_deferred(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     metadata: &ObjectMeta,
     live: &Value,
@@ -37,7 +37,7 @@ pub(super) fn is_deferred(
 ) -> bool {
     let name = metadata.labels.as_ref().and_then(|labels| labels.get(LISTENER));
     // Removing a listener revokes access, which never waits.
-    let Some(listener) = cluster.listeners.iter().find(|it| Some(&it.name) == name) else {
+    let Some(listener) = target.listeners.iter().find(|it| Some(&it.name) == name) else {
         return false;
     };
     let Ok(live) = Exposure::deserialize(live) else { return false };
@@ -56,18 +56,17 @@ pub(super) fn is_deferred(
         }
         None => listener.effective_type() != ListenerType::Sni,
     };
-    let is_for = |broker| metadata.name == Some(Endpoint { listener, broker }.name(cluster));
+    let is_for = |broker| metadata.name == Some(Endpoint { listener, broker }.name(target));
     cuts_off
-        && cluster
-            .nodes()
-            .filter(|node| node.1.broker && (is_for(Some(*node)) || is_for(None)))
-            .any(|(id, pool)| {
+        && target.nodes().filter(|node| node.1.broker && (is_for(Some(*node)) || is_for(None))).any(
+            |(id, pool)| {
                 observed.pods.get(&pool.pod(id)).is_some_and(|pod| {
                     let settings = pod.annotations().get(SETTINGS_FINGERPRINT);
                     pod.metadata.deletion_timestamp.is_none()
-                        && settings.is_some_and(|it| *it != settings_fingerprint(cluster, pool))
+                        && settings.is_some_and(|it| *it != settings_fingerprint(target, pool))
                 })
-            })
+            },
+        )
 }
 
 fn closes_address(live: &Exposure, desired: &Exposure) -> bool {

@@ -24,7 +24,7 @@ use crate::reason::Reason;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct DesiredState {
     /// The cluster, with the nodes that it currently needs.
-    pub cluster: Target,
+    pub target: Target,
     /// The desired Kubernetes objects.
     pub objects: Vec<Rendered>,
     /// Condition reason and message if user action is needed before nodes can be removed.
@@ -45,21 +45,21 @@ pub(super) fn desired_state(
     cluster_state: &ClusterState,
 ) -> Result<DesiredState, Conflict> {
     let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
-    let FeasibleSpec { mut cluster, excluded, .. } = feasible(spec, cluster_state)?;
+    let FeasibleSpec { mut target, excluded, .. } = feasible(spec, cluster_state)?;
     if cluster_state.lacks_certificates {
-        cluster.stage = TlsStage::Plaintext;
+        target.stage = TlsStage::Plaintext;
     }
-    let excluded = excluded.or(tls_migration::exclude_conflicting(&mut cluster, observed, live)?);
-    cluster.quorum_formed |= quorum::formed_before(observed);
-    let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut cluster, cluster_state);
-    cluster.budget = budget::desired(&cluster, cluster_state);
-    cluster.demoted = healing::demoted(&cluster, cluster_state);
-    cluster.egress = egress::rules(&cluster, &observed.egress, &observed.pods);
-    cluster.closed_ports = http_apis::closed_ports(&cluster, observed);
-    cluster.client_hold = client_hold::desired(spec, &cluster, cluster_state);
-    config_files::pin(&mut cluster, observed);
-    let objects = build(&cluster);
-    Ok(DesiredState { cluster, objects, blocked, waits, excluded })
+    let excluded = excluded.or(tls_migration::exclude_conflicting(&mut target, observed, live)?);
+    target.quorum_formed |= quorum::formed_before(observed);
+    let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut target, cluster_state);
+    target.budget = budget::desired(&target, cluster_state);
+    target.demoted = healing::demoted(&target, cluster_state);
+    target.egress = egress::rules(&target, &observed.egress, &observed.pods);
+    target.closed_ports = http_apis::closed_ports(&target, observed);
+    target.client_hold = client_hold::desired(spec, &target, cluster_state);
+    config_files::pin(&mut target, observed);
+    let objects = build(&target);
+    Ok(DesiredState { target, objects, blocked, waits, excluded })
 }
 
 /// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
@@ -71,20 +71,20 @@ pub(super) fn early_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
 
 /// Returns the steps that give new pods their racks and addresses.
 pub(super) fn startup_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
-    let (cluster, observed) = (as_observed(spec, state), &state.observed);
-    let racks = racks::rack_actions(&cluster, observed).into_iter();
-    racks.chain(addresses::address_actions(&cluster, observed)).map(PlanStep::Kubernetes).collect()
+    let (target, observed) = (as_observed(spec, state), &state.observed);
+    let racks = racks::rack_actions(&target, observed).into_iter();
+    racks.chain(addresses::address_actions(&target, observed)).map(PlanStep::Kubernetes).collect()
 }
 
 /// Returns a target with exactly the nodes that exist.
 pub(super) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
-    let (mut cluster, observed) = (Target::draft(spec, &state.remembered), &state.observed);
-    cluster.scaling.auto_join = auto_join::is_enabled(&cluster, observed);
-    for pool in &mut cluster.pools {
+    let (mut target, observed) = (Target::draft(spec, &state.remembered), &state.observed);
+    target.scaling.auto_join = auto_join::is_enabled(&target, observed);
+    for pool in &mut target.pools {
         pool.replicas = observed.replicas(pool).unwrap_or_default();
     }
-    cluster.budget = budget::desired(&cluster, state);
-    cluster
+    target.budget = budget::desired(&target, state);
+    target
 }
 
 /// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
@@ -92,22 +92,22 @@ pub(super) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
 #[must_use]
 pub(super) fn pending_changes(spec: &Spec, cluster_state: &ClusterState) -> (bool, BTreeSet<i32>) {
     let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
-    let Ok(FeasibleSpec { cluster, .. }) = feasible(spec, cluster_state) else {
+    let Ok(FeasibleSpec { target, .. }) = feasible(spec, cluster_state) else {
         return Default::default();
     };
-    let mut nodes = nodes(&cluster, observed);
-    racks::mark_outdated(&mut nodes, &cluster, observed, live);
-    addresses::mark_outdated(&mut nodes, &cluster, observed);
+    let mut nodes = nodes(&target, observed);
+    racks::mark_outdated(&mut nodes, &target, observed, live);
+    addresses::mark_outdated(&mut nodes, &target, observed);
     let restarts = cluster_state.remembered.rolling || nodes.iter().any(roll::is_outdated);
     (
         restarts,
-        &cordon::marked(&cluster, &scale::leaving(&cluster, observed), observed) | &cluster.drained,
+        &cordon::marked(&target, &scale::leaving(&target, observed), observed) | &target.drained,
     )
 }
 
 /// The part of a spec that can be applied.
 struct FeasibleSpec {
-    cluster: Target,
+    target: Target,
     /// Actions that delete the leftovers of removed pools.
     abandoned: Vec<KubeAction>,
     /// The conflict that excludes a pool.
@@ -116,22 +116,22 @@ struct FeasibleSpec {
 
 fn feasible(spec: &Spec, state: &ClusterState) -> Result<FeasibleSpec, Conflict> {
     let (observed, live) = (&state.observed, state.live.as_ref());
-    let mut cluster = Target::draft(spec, &state.remembered);
-    cluster.stage = tls_migration::stage(&cluster, observed, live);
-    image_history::carry_over(&mut cluster, observed);
-    cluster.initial_metadata_version = metadata_version::initial(&cluster, observed);
-    let (abandoned, abandoned_conflict) = unbound_claims::abandoned(&cluster, observed)?;
+    let mut target = Target::draft(spec, &state.remembered);
+    target.stage = tls_migration::stage(&target, observed, live);
+    image_history::carry_over(&mut target, observed);
+    target.initial_metadata_version = metadata_version::initial(&target, observed);
+    let (abandoned, abandoned_conflict) = unbound_claims::abandoned(&target, observed)?;
     let excluded = if abandoned.is_empty() {
-        pools::exclude_conflicting(&mut cluster, observed, live)?
+        pools::exclude_conflicting(&mut target, observed, live)?
     } else {
         None
     };
     let left_out = match recovery::left_out(spec, observed, live) {
         // New controllers would wait forever for the missing voters.
-        Some(conflict) if cluster.pools.iter().all(|it| !observed.has_nodes(it)) => {
+        Some(conflict) if target.pools.iter().all(|it| !observed.has_nodes(it)) => {
             return Err(conflict);
         }
         left_out => left_out,
     };
-    Ok(FeasibleSpec { cluster, abandoned, excluded: excluded.or(abandoned_conflict).or(left_out) })
+    Ok(FeasibleSpec { target, abandoned, excluded: excluded.or(abandoned_conflict).or(left_out) })
 }

@@ -20,15 +20,15 @@ use crate::reason::Reason;
 /// worker has deleted the tenants, and the link worker the links.
 #[must_use]
 pub(crate) fn step(
-    cluster: &Target,
+    target: &Target,
     nodes: &[Node],
     live: Option<&KafkaState>,
     is_settled: bool,
 ) -> Option<PlanStep> {
-    let (requested, levels) = pending(cluster, live)?;
+    let (requested, levels) = pending(target, live)?;
     let (level, is_due) = match requested {
         Extensions::Enabled => {
-            let is_prepared = cluster.runs_links && is_settled && is_rolled_out(cluster, nodes);
+            let is_prepared = target.runs_links && is_settled && is_rolled_out(target, nodes);
             (1, levels.supported > 0 && is_prepared)
         }
         Extensions::Disabled => (0, levels.limit.is_none()),
@@ -38,11 +38,11 @@ pub(crate) fn step(
 
 /// Adds a pending or impossible request to `health`.
 #[must_use]
-pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
-    let Some((requested, levels)) = pending(cluster, live) else { return health };
+pub(crate) fn explain(health: Health, target: &Target, live: Option<&KafkaState>) -> Health {
+    let Some((requested, levels)) = pending(target, live) else { return health };
     let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-    let is_held = requested == Extensions::Enabled && !cluster.runs_links;
-    if is_held || cluster.rollout_outcome != RolloutOutcome::Verified {
+    let is_held = requested == Extensions::Enabled && !target.runs_links;
+    if is_held || target.rollout_outcome != RolloutOutcome::Verified {
         health
     } else if requested == Extensions::Disabled {
         let message = format!(
@@ -66,10 +66,10 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
 /// Keeps a cluster from looking reconciled between the lowering of the level and the restart, which
 /// starts only once the status shows that level.
 #[must_use]
-pub(crate) fn explain_restart(health: Health, cluster: &Target, state: &ClusterState) -> Health {
+pub(crate) fn explain_restart(health: Health, target: &Target, state: &ClusterState) -> Health {
     let disabled = Some(Extensions::Disabled);
-    let is_lowered = cluster.extensions == disabled && status(state.live.as_ref()) == disabled;
-    if is_lowered && cluster.runs_links && state.holds.actions().is_empty() {
+    let is_lowered = target.extensions == disabled && status(state.live.as_ref()) == disabled;
+    if is_lowered && target.runs_links && state.holds.actions().is_empty() {
         let message = "restarting the brokers without the credentials of cluster links";
         return health.or_reconciling(Reason::DisablingExtensions, message.to_owned());
     }
@@ -84,10 +84,10 @@ pub(crate) fn status(live: Option<&KafkaState>) -> Option<Extensions> {
 }
 
 fn pending<'a>(
-    cluster: &Target,
+    target: &Target,
     live: Option<&'a KafkaState>,
 ) -> Option<(Extensions, &'a FeatureLevels)> {
-    let requested = cluster.extensions.filter(|it| Some(*it) != status(live));
+    let requested = target.extensions.filter(|it| Some(*it) != status(live));
     requested.zip(live?.extension_levels.as_ref())
 }
 
@@ -129,14 +129,14 @@ mod tests {
             (true, true, None),
             (false, false, None),
         ] {
-            let mut cluster = three_node_cluster();
-            (cluster.extensions, cluster.runs_links) = (Some(Extensions::Disabled), runs_links);
+            let mut target = three_node_cluster();
+            (target.extensions, target.runs_links) = (Some(Extensions::Disabled), runs_links);
             let levels = FeatureLevels { current: 0, supported: 1, limit: None };
             let live = Some(KafkaState { extension_levels: Some(levels), ..healthy() });
             let mut state = ClusterState { live, ..ClusterState::default() };
             let restarts = vec![action(ActionType::Restart, "", [0])];
             state.holds.extend(is_held.then(|| Hold::waiting(Held::Restarts, restarts)));
-            let health = explain_restart(Health::ready(Reason::BrokersReady, ""), &cluster, &state);
+            let health = explain_restart(Health::ready(Reason::BrokersReady, ""), &target, &state);
             assert_eq!(health.reconciling, reason);
         }
     }
@@ -155,21 +155,21 @@ mod tests {
             (off, 1, 1, None, Some(0), Some(Reason::DisablingExtensions)),
             (off, 0, 0, None, None, None),
         ] {
-            let mut cluster = draft(&three_node_cluster().spec);
-            cluster.runs_links = true;
-            let (nodes, objects) = (nodes(&cluster, &running(&cluster)), build(&cluster));
-            cluster.extensions = requested;
-            assert_eq!(build(&cluster), objects, "no further restart");
+            let mut target = draft(&three_node_cluster().spec);
+            target.runs_links = true;
+            let (nodes, objects) = (nodes(&target, &running(&target)), build(&target));
+            target.extensions = requested;
+            assert_eq!(build(&target), objects, "no further restart");
             let levels = FeatureLevels { current, supported, limit: limit.map(str::to_owned) };
             let live = KafkaState { extension_levels: Some(levels), ..healthy() };
-            assert_eq!(step(&cluster, &nodes, Some(&live), true), level.map(request));
-            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            assert_eq!(step(&target, &nodes, Some(&live), true), level.map(request));
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &target, Some(&live));
             assert_eq!(health.stalled.or(health.reconciling), reason);
-            cluster.rollout_outcome = RolloutOutcome::Pending;
+            target.rollout_outcome = RolloutOutcome::Pending;
             let lowered = level.filter(|it| *it == 0).map(request);
-            assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
-            (cluster.rollout_outcome, cluster.runs_links) = (RolloutOutcome::Verified, false);
-            assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
+            assert_eq!(step(&target, &nodes, Some(&live), true), lowered);
+            (target.rollout_outcome, target.runs_links) = (RolloutOutcome::Verified, false);
+            assert_eq!(step(&target, &nodes, Some(&live), true), lowered);
         }
     }
 }

@@ -20,9 +20,9 @@ use crate::k8s::pods::is_lost;
 use crate::reason::Reason;
 
 /// Holds the hibernation if it could lose records, or while `spec.maintenance` does not allow it.
-pub(super) fn withhold(raw: &KafkaCluster, spec: &Spec, state: &ClusterState) -> Option<Hold> {
+pub(super) fn withhold(cluster: &KafkaCluster, spec: &Spec, state: &ClusterState) -> Option<Hold> {
     let is_stopped = |set: &_| size(set) == 0;
-    let has_begun = reconciling(raw) == Some(Reason::Hibernating)
+    let has_begun = reconciling(cluster) == Some(Reason::Hibernating)
         || state.observed.pods.is_empty() && state.observed.stateful_sets.values().all(is_stopped);
     if !has_begun && state.remembered.may_elect_unclean && state.observed.is_queryable() {
         let message = "cannot hibernate, because the first broker to wake could lead without the \

@@ -14,13 +14,13 @@ use crate::cluster::target::Target;
 
 /// The ports of APIs that are moving to a listener with other peers. A NetworkPolicy changes before
 /// the pods do, so the new peers could otherwise use the old listener's authentication.
-pub(super) fn closed_ports(cluster: &Target, observed: &Observed) -> BTreeSet<i32> {
-    let moving = cluster.served_apis().filter(|(api, _)| {
+pub(super) fn closed_ports(target: &Target, observed: &Observed) -> BTreeSet<i32> {
+    let moving = target.served_apis().filter(|(api, _)| {
         let oauth = api.console.is_some().then_some(console::OAUTH_LISTENER);
         let configs = oauth.into_iter().chain([api.kind.config]);
-        configs.flat_map(|it| running_listeners(cluster, observed, it)).flatten().any(|name| {
-            listeners::for_clients(cluster, name).is_none_or(|old| {
-                let mut new = cluster.listeners.iter().filter(|it| api.uses(it));
+        configs.flat_map(|it| running_listeners(target, observed, it)).flatten().any(|name| {
+            listeners::for_clients(target, name).is_none_or(|old| {
+                let mut new = target.listeners.iter().filter(|it| api.uses(it));
                 !old.network_policy.is_empty()
                     && new.all(|it| it.network_policy != old.network_policy)
             })
@@ -31,15 +31,15 @@ pub(super) fn closed_ports(cluster: &Target, observed: &Observed) -> BTreeSet<i3
 
 /// The address of an API, once no broker runs without it.
 pub(crate) fn status(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     kind: HttpApiKind,
 ) -> Option<HttpApiStatus> {
-    let (_, listener) = cluster.served_apis().find(|(api, _)| api.kind == kind)?;
+    let (_, listener) = target.served_apis().find(|(api, _)| api.kind == kind)?;
     let name = listeners::name_of(listener);
-    running_listeners(cluster, observed, kind.config).all(|it| it == Some(&name)).then(|| {
+    running_listeners(target, observed, kind.config).all(|it| it == Some(&name)).then(|| {
         HttpApiStatus {
-            url: kind.url(&cluster.namespace, &cluster.name, listener),
+            url: kind.url(&target.namespace, &target.name, listener),
             listener: listener.name.clone(),
         }
     })
@@ -50,21 +50,21 @@ pub(crate) fn is_console_deployed(observed: &Observed) -> bool {
     deployed_configs(observed).any(|(name, _)| name == HttpApiKind::CONSOLE.config)
 }
 
-/// Whether a pod or a template names a console entry of the node Secret that `cluster` does not
+/// Whether a pod or a template names a console entry of the node Secret that `spec` does not
 /// need. A missing pod may be recreated from an earlier revision.
-pub(crate) fn may_read_old_console_entries(cluster: &Spec, observed: &Observed) -> bool {
+pub(crate) fn may_read_old_console_entries(spec: &Spec, observed: &Observed) -> bool {
     let mut entries = deployed_configs(observed).filter_map(|(_, value)| console::entry_in(value));
-    entries.any(|entry| !console::needs_entry(cluster, entry))
-        || cluster.nodes().any(|(id, pool)| !observed.pods.contains_key(&pool.pod(id)))
+    entries.any(|entry| !console::needs_entry(spec, entry))
+        || spec.nodes().any(|(id, pool)| !observed.pods.contains_key(&pool.pod(id)))
 }
 
 /// The listener that `config` names on each existing broker pod.
 fn running_listeners<'a>(
-    cluster: &'a Target,
+    target: &'a Target,
     observed: &'a Observed,
     config: &'static str,
 ) -> impl Iterator<Item = Option<&'a str>> {
-    let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
+    let brokers = target.nodes().filter(|(_, pool)| pool.broker);
     let pods = brokers.filter_map(|(id, pool)| observed.pods.get(&pool.pod(id)));
     pods.map(move |pod| http_apis::listener_in(pod.annotations().get(CONFIG)?, config))
 }
@@ -94,16 +94,16 @@ mod tests {
         })
     }
 
-    fn spec_of(cluster: &Target, kind: &str, name: &str) -> Value {
-        let mut all = build(cluster).into_iter();
+    fn spec_of(target: &Target, kind: &str, name: &str) -> Value {
+        let mut all = build(target).into_iter();
         all.find(|it| it.api.kind == kind && it.name == name).unwrap().value["spec"].clone()
     }
 
     #[test]
     fn renders_configs_ports_and_policy() {
-        let mut cluster = with("{takeover: true}", OPEN);
-        cluster.config.insert("http.api.allowed.hosts".into(), "rest.test, *.svc".into());
-        let template = json!(pod::template(&cluster, &cluster.pools[0]));
+        let mut target = with("{takeover: true}", OPEN);
+        target.config.insert("http.api.allowed.hosts".into(), "rest.test, *.svc".into());
+        let template = json!(pod::template(&target, &target.pools[0]));
         let config = template["metadata"]["annotations"][CONFIG].as_str().unwrap();
         for line in [
             "schema.registry.listener=MY_TLS://:8081",
@@ -113,11 +113,11 @@ mod tests {
         ] {
             assert!(config.lines().any(|it| it == line), "{line}: {config}");
         }
-        let service = &spec_of(&cluster, "Service", "events-bootstrap")["ports"][2];
+        let service = &spec_of(&target, "Service", "events-bootstrap")["ports"][2];
         let mut ports = template["spec"]["containers"][0]["ports"].as_array().unwrap().iter();
-        let target = ports.find(|it| it["name"] == service["targetPort"]).unwrap();
-        assert_eq!([&service["port"], &target["containerPort"]], [8081, 8081]);
-        let rules = &spec_of(&cluster, "NetworkPolicy", "events")["ingress"];
+        let port = ports.find(|it| it["name"] == service["targetPort"]).unwrap();
+        assert_eq!([&service["port"], &port["containerPort"]], [8081, 8081]);
+        let rules = &spec_of(&target, "NetworkPolicy", "events")["ingress"];
         assert_eq!([0, 1].map(|rule| &rules[rule]["ports"][1]["port"]), [8081, 8082]);
         assert_eq!([0, 1].map(|rule| rules[rule]["from"].is_null()), [true, false]);
     }
@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn console_admits_only_peers_of_both_listeners() {
-        let peers = |cluster: &Target| {
-            let policy = spec_of(cluster, "NetworkPolicy", "events");
+        let peers = |target: &Target| {
+            let policy = spec_of(target, "NetworkPolicy", "events");
             let mut rules = policy["ingress"].as_array().unwrap().iter();
             let rule = rules.find(|it| it["ports"].to_string().contains("8083"))?;
             Some(["shop", "ingress", "billing"].map(|it| rule["from"].to_string().contains(it)))

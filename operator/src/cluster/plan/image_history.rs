@@ -9,8 +9,8 @@ use crate::cluster::target::Target;
 const DEFAULTS_MAX: usize = 4;
 
 /// Copies the image history and the architecture selector from the existing StatefulSets.
-pub(crate) fn carry_over(cluster: &mut Target, observed: &Observed) {
-    let Spec { pools, settings, architecture: own, .. } = &mut cluster.spec;
+pub(crate) fn carry_over(target: &mut Target, observed: &Observed) {
+    let Spec { pools, settings, architecture: own, .. } = &mut target.spec;
     for pool in pools {
         let Some(set) = observed.stateful_sets.get(&pool.full_name) else { continue };
         let Some(pod) = set.spec.as_ref().and_then(|set| set.template.spec.as_ref()) else {
@@ -72,19 +72,19 @@ mod tests {
         let set = serde_json::from_value(before.clone()).unwrap();
         observed.stateful_sets.insert("events-brokers".to_owned(), set);
         for image in [None, Some("barnabas/broker:test")] {
-            let mut cluster = with_image(image);
-            carry_over(&mut cluster, &observed);
-            let objects = build(&cluster);
+            let mut target = with_image(image);
+            carry_over(&mut target, &observed);
+            let objects = build(&target);
             let after = objects.iter().find(|it| it.api.kind == "StatefulSet").unwrap();
             assert_eq!(after.value["spec"]["template"], before["spec"]["template"]);
         }
     }
 
     /// Returns the architecture that the pods select, given the observed state.
-    fn architecture(mut cluster: Target, observed: &Observed) -> Option<String> {
-        carry_over(&mut cluster, observed);
-        let pool = &cluster.pools[0];
-        node_selector(&pool.template, cluster.pinned_architecture(pool)).remove(ARCHITECTURE)
+    fn architecture(mut target: Target, observed: &Observed) -> Option<String> {
+        carry_over(&mut target, observed);
+        let pool = &target.pools[0];
+        node_selector(&pool.template, target.pinned_architecture(pool)).remove(ARCHITECTURE)
     }
 
     #[test]
@@ -128,18 +128,18 @@ mod tests {
 
     #[test]
     fn plans_nothing_for_unchanged_spec() {
-        let mut cluster = with_image(None);
-        let observed = running(&cluster);
-        carry_over(&mut cluster, &observed);
-        assert_eq!(changes(&cluster, &build(&cluster), &observed), Ok(Vec::new()));
+        let mut target = with_image(None);
+        let observed = running(&target);
+        carry_over(&mut target, &observed);
+        assert_eq!(changes(&target, &build(&target), &observed), Ok(Vec::new()));
     }
 
     #[test]
     fn records_only_default_images() {
-        let images = |cluster: &Target, observed: &Observed| {
-            let mut cluster = cluster.clone();
-            carry_over(&mut cluster, observed);
-            cluster.pools[0].default_images.clone()
+        let images = |target: &Target, observed: &Observed| {
+            let mut target = target.clone();
+            carry_over(&mut target, observed);
+            target.pools[0].default_images.clone()
         };
         let before = running(&with_image(None));
         let pinned = with_image(Some("typo"));

@@ -54,7 +54,7 @@ pub(crate) struct Review {
 /// the state is unknown.
 #[must_use]
 pub(crate) fn review(
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     proposals: &[Proposal],
     is_complete: bool,
@@ -73,7 +73,7 @@ pub(crate) fn review(
     let plan = match stored.filter(|plan| pending.iter().all(|it| covers(plan, it))) {
         Some(plan) if !is_complete => Some((plan.id.clone(), plan.actions.clone())),
         Some(plan) => {
-            if is_replanning_moves(cluster, state) {
+            if is_replanning_moves(target, state) {
                 let is_move = |it: &PlannedAction| it.type_ == ActionType::MoveReplicas;
                 actions.retain(|it| !is_move(it));
                 let at = actions.iter().position(|it| it.type_ == ActionType::RemoveNodes);
@@ -82,9 +82,9 @@ pub(crate) fn review(
             }
             (!pending.is_empty() || !actions.is_empty()).then(|| (plan.id.clone(), actions))
         }
-        None => with_work.clone().next().map(|_| (new_id(cluster, state), actions)),
+        None => with_work.clone().next().map(|_| (new_id(target, state), actions)),
     };
-    let hold = hold(cluster, state, plan.as_ref().map(|(id, _)| id));
+    let hold = hold(target, state, plan.as_ref().map(|(id, _)| id));
     let held = with_work.find(|operation| hold.is_some() && operation.can_be_held());
     let effective = held.and(hold.as_ref());
     let status = plan.map(|(id, actions)| PlanStatus {
@@ -101,17 +101,17 @@ pub(crate) fn review(
 
 /// Whether an action that is carried out through the desired state, not through steps, may start.
 #[must_use]
-pub(crate) fn allows(cluster: &Spec, state: &ClusterState, type_: ActionType) -> bool {
+pub(crate) fn allows(spec: &Spec, state: &ClusterState, type_: ActionType) -> bool {
     let stored = state.remembered.history.plan.as_ref();
     let listed = stored.filter(|plan| plan.actions.iter().any(|it| it.type_ == type_));
-    hold(cluster, state, listed.map(|plan| &plan.id)).is_none()
+    hold(spec, state, listed.map(|plan| &plan.id)).is_none()
 }
 
 /// Approval is reported before windows, so that a plan can be approved ahead of its window.
-fn hold(cluster: &Spec, state: &ClusterState, id: Option<&String>) -> Option<Hold> {
-    let maintenance = &cluster.maintenance;
+fn hold(spec: &Spec, state: &ClusterState, id: Option<&String>) -> Option<Hold> {
+    let maintenance = &spec.maintenance;
     let is_approved = maintenance.approval != Some(Approval::Manual)
-        || id.is_some() && id == cluster.approved_plan.as_ref();
+        || id.is_some() && id == spec.approved_plan.as_ref();
     match windows::closed_until(&maintenance.windows, state.observed.at) {
         Err(message) => Some(Hold::InvalidWindow(message)),
         Ok(_) if maintenance.paused => Some(Hold::Paused),
@@ -121,13 +121,13 @@ fn hold(cluster: &Spec, state: &ClusterState, id: Option<&String>) -> Option<Hol
 }
 
 /// Whether moves may be missing from the proposals for a while, as after an operator restart.
-fn is_replanning_moves(cluster: &Target, state: &ClusterState) -> bool {
+fn is_replanning_moves(target: &Target, state: &ClusterState) -> bool {
     let moves = &state.moves;
     let Some(targets) = moves.targets.as_ref().filter(|_| moves.is_observed) else { return true };
     moves.requirements.is_none()
         || state.usage.at.is_none()
         || state.live.as_ref().is_none_or(KafkaState::is_degraded)
-        || targets.deferred.is_some() && !cluster.leaving.is_empty()
+        || targets.deferred.is_some() && !target.leaving.is_empty()
         || moves.journal.is_rebalancing && moves.active().next().is_none()
 }
 
@@ -151,9 +151,9 @@ fn covers(plan: &PlanStatus, proposal: &Proposal) -> bool {
 }
 
 /// Returns an ID that differs even from earlier plans with the same actions.
-fn new_id(cluster: &Target, state: &ClusterState) -> String {
+fn new_id(target: &Target, state: &ClusterState) -> String {
     let previous = state.remembered.history.plan.as_ref().map(|plan| &plan.id);
-    let seed = format!("{} {previous:?} {:?}", state.observed.at, cluster.approved_plan);
+    let seed = format!("{} {previous:?} {:?}", state.observed.at, target.approved_plan);
     format!("{}-{:.8}", state.remembered.history.request, fingerprint::compute(&seed))
 }
 

@@ -57,12 +57,12 @@ struct Request<'a> {
 /// Returns the version that empty volumes are formatted with, unless it is the image's highest.
 /// It is fixed once the quorum has formed, so that raising the version restarts no pod.
 #[must_use]
-pub(super) fn initial(cluster: &Target, observed: &Observed) -> Option<String> {
-    if cluster.quorum_formed || quorum::formed_before(observed) {
+pub(super) fn initial(target: &Target, observed: &Observed) -> Option<String> {
+    if target.quorum_formed || quorum::formed_before(observed) {
         let mut maps = observed.objects.iter().filter(|((kind, _), _)| kind == "ConfigMap");
         return maps.find_map(|(_, map)| initial_version_of(map)).map(str::to_owned);
     }
-    let version = MetadataVersion::from_name(cluster.metadata_version.as_ref()?)?;
+    let version = MetadataVersion::from_name(target.metadata_version.as_ref()?)?;
     version.supports_dynamic_quorum().then(|| version.to_string())
 }
 
@@ -70,17 +70,17 @@ pub(super) fn initial(cluster: &Target, observed: &Observed) -> Option<String> {
 /// rollback can follow. `is_settled` is whether the StatefulSets are up to date.
 #[must_use]
 pub(crate) fn propose(
-    cluster: &Target,
+    target: &Target,
     nodes: &[Node],
     live: Option<&KafkaState>,
     is_settled: bool,
 ) -> Proposal {
     let mut proposal = Proposal::idle(Operation::UpgradeMetadata);
-    if cluster.rollout_outcome == RolloutOutcome::Failed {
+    if target.rollout_outcome == RolloutOutcome::Failed {
         return proposal;
     }
-    let is_steady = is_settled && is_rolled_out(cluster, nodes);
-    for Request { feature, level, levels, step } in requests(cluster, live) {
+    let is_steady = is_settled && is_rolled_out(target, nodes);
+    for Request { feature, level, levels, step } in requests(target, live) {
         // A pending image change may add support for the level.
         if level < levels.current || (level > levels.supported && is_steady) {
             continue;
@@ -95,22 +95,22 @@ pub(crate) fn propose(
 }
 
 /// Whether every node runs the spec, and no rollback can follow.
-pub(super) fn is_rolled_out(cluster: &Target, nodes: &[Node]) -> bool {
+pub(super) fn is_rolled_out(target: &Target, nodes: &[Node]) -> bool {
     let runs_spec = |node: &Node| {
         node.pod.as_ref().is_some_and(|pod| pod.phase == PodState::Ready && pod.outdated.is_none())
     };
-    cluster.rollout_outcome == RolloutOutcome::Verified
-        && cluster.gate == RolloutGate::Open
+    target.rollout_outcome == RolloutOutcome::Verified
+        && target.gate == RolloutGate::Open
         && nodes.iter().all(runs_spec)
 }
 
 /// Adds a pending or impossible request to `health`.
 #[must_use]
-pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
-    if cluster.rollout_outcome != RolloutOutcome::Verified {
+pub(crate) fn explain(mut health: Health, target: &Target, live: Option<&KafkaState>) -> Health {
+    if target.rollout_outcome != RolloutOutcome::Verified {
         return health;
     }
-    if let Some(requested) = &cluster.metadata_version
+    if let Some(requested) = &target.metadata_version
         && MetadataVersion::from_name(requested).is_none()
     {
         let message = format!(
@@ -121,7 +121,7 @@ pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaS
         );
         health = health.or_stalled(Reason::MetadataVersionUnknown, message);
     }
-    requests(cluster, live).iter().fold(health, explain_request)
+    requests(target, live).iter().fold(health, explain_request)
 }
 
 /// Builds `status.metadataVersion`.
@@ -132,14 +132,14 @@ pub(crate) fn status(live: Option<&KafkaState>) -> Option<MetadataVersionStatus>
     Some(MetadataVersionStatus { current: name(current), available })
 }
 
-fn requests<'a>(cluster: &Target, live: Option<&'a KafkaState>) -> Vec<Request<'a>> {
+fn requests<'a>(target: &Target, live: Option<&'a KafkaState>) -> Vec<Request<'a>> {
     let Some(live) = live else { return Vec::new() };
-    let version = cluster.metadata_version.as_deref().and_then(MetadataVersion::from_name);
+    let version = target.metadata_version.as_deref().and_then(MetadataVersion::from_name);
     let metadata = version.zip(live.metadata_levels.as_ref()).map(|(version, levels)| {
         let step = AdminRequest::RaiseMetadataVersion(version);
         Request { feature: METADATA, level: version.level(), levels, step }
     });
-    let format = cluster.format_version.zip(live.format_levels.as_ref()).map(|(level, levels)| {
+    let format = target.format_version.zip(live.format_levels.as_ref()).map(|(level, levels)| {
         Request { feature: FORMAT, level, levels, step: AdminRequest::RaiseFormatVersion(level) }
     });
     metadata.into_iter().chain(format).filter(|it| it.level != it.levels.current).collect()
@@ -187,10 +187,10 @@ mod tests {
     /// A cluster at 4.1-IV1 whose nodes support 4.2-IV1.
     fn upgradable(requested: Option<&str>) -> (Target, Vec<Node>, KafkaState) {
         let metadata_version = requested.map(str::to_owned);
-        let cluster = draft(&Spec { metadata_version, ..three_node_cluster().spec });
-        let nodes = nodes(&cluster, &running(&cluster));
+        let target = draft(&Spec { metadata_version, ..three_node_cluster().spec });
+        let nodes = nodes(&target, &running(&target));
         let levels = FeatureLevels { current: 27, supported: 29, limit: None };
-        (cluster, nodes, KafkaState { metadata_levels: Some(levels), ..healthy() })
+        (target, nodes, KafkaState { metadata_levels: Some(levels), ..healthy() })
     }
 
     #[test]
@@ -198,9 +198,9 @@ mod tests {
         for (requested, expected) in
             [(None, None), (Some("4.3"), Some("4.3-IV0")), (Some("3.8"), None), (Some("9.9"), None)]
         {
-            let (mut cluster, ..) = upgradable(requested);
-            cluster.initial_metadata_version = initial(&cluster, &Observed::default());
-            let observed = running(&cluster);
+            let (mut target, ..) = upgradable(requested);
+            target.initial_metadata_version = initial(&target, &Observed::default());
+            let observed = running(&target);
             let (_, set) = observed.objects.iter().find(|(key, _)| key.0 == "StatefulSet").unwrap();
             let env = set["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
             let variable = env.iter().find(|it| it["name"] == "BARNABAS_RELEASE_VERSION");
@@ -221,12 +221,12 @@ mod tests {
             (Some("4.1-IV0"), None, Some(Reason::MetadataVersionDowngrade)),
             (Some("9.9"), None, Some(Reason::MetadataVersionUnknown)),
         ] {
-            let (cluster, nodes, live) = upgradable(requested);
-            let proposal = propose(&cluster, &nodes, Some(&live), true);
+            let (target, nodes, live) = upgradable(requested);
+            let proposal = propose(&target, &nodes, Some(&live), true);
             let step = raised.map(AdminRequest::RaiseMetadataVersion).map(PlanStep::Kafka);
             assert_eq!(proposal.steps, step.as_slice(), "{requested:?}");
             assert_eq!(proposal.actions.len(), proposal.steps.len(), "{requested:?}");
-            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &target, Some(&live));
             assert_eq!((health.ready.0, health.stalled), (true, reason));
         }
     }
@@ -242,45 +242,45 @@ mod tests {
             (None, 1, 1, None, None),
             (Some(0), 1, 1, None, Some(Reason::FormatVersionDowngrade)),
         ] {
-            let (mut cluster, nodes, mut live) = upgradable(None);
-            let objects = build(&cluster);
-            cluster.format_version = requested;
-            assert_eq!(build(&cluster), objects, "no pod restarts");
+            let (mut target, nodes, mut live) = upgradable(None);
+            let objects = build(&target);
+            target.format_version = requested;
+            assert_eq!(build(&target), objects, "no pod restarts");
             live.format_levels = Some(FeatureLevels { current, supported, limit: None });
             let step = raised.map(AdminRequest::RaiseFormatVersion).map(PlanStep::Kafka);
-            assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, step.as_slice());
-            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            assert_eq!(propose(&target, &nodes, Some(&live), true).steps, step.as_slice());
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &target, Some(&live));
             assert_eq!((health.ready.0, health.stalled), (true, reason));
-            cluster.rollout_outcome = RolloutOutcome::Pending;
-            assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, []);
+            target.rollout_outcome = RolloutOutcome::Pending;
+            assert_eq!(propose(&target, &nodes, Some(&live), true).steps, []);
         }
     }
 
     #[test]
     fn waits_while_rollback_is_possible() {
-        let (cluster, nodes, mut live) = upgradable(Some("4.2"));
+        let (target, nodes, mut live) = upgradable(Some("4.2"));
         for gate in [RolloutGate::Canary(0), RolloutGate::Closed, RolloutGate::Rollback] {
-            let cluster = Target { gate, ..cluster.clone() };
-            assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, [], "{gate:?}");
+            let target = Target { gate, ..target.clone() };
+            assert_eq!(propose(&target, &nodes, Some(&live), true).steps, [], "{gate:?}");
         }
         // The gate is open while the last node is being verified, and after a rollback.
         for (rollout_outcome, actions) in
             [(RolloutOutcome::Pending, 1), (RolloutOutcome::Failed, 0)]
         {
-            let cluster = Target { rollout_outcome, ..cluster.clone() };
-            let proposal = propose(&cluster, &nodes, Some(&live), true);
+            let target = Target { rollout_outcome, ..target.clone() };
+            let proposal = propose(&target, &nodes, Some(&live), true);
             assert_eq!((proposal.steps.len(), proposal.actions.len()), (0, actions));
         }
-        assert_eq!(propose(&cluster, &nodes, Some(&live), false).steps, []);
+        assert_eq!(propose(&target, &nodes, Some(&live), false).steps, []);
         let (mut outdated, mut missing) = (nodes.clone(), nodes.clone());
         outdated[1].pod.as_mut().unwrap().outdated = Some("its image changed");
         missing[1].pod = None;
         for nodes in [outdated, missing] {
-            let proposal = propose(&cluster, &nodes, Some(&live), true);
+            let proposal = propose(&target, &nodes, Some(&live), true);
             assert_eq!((proposal.steps.len(), proposal.actions.len()), (0, 1));
         }
         live.partitions[0].isr.pop();
-        assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, []);
+        assert_eq!(propose(&target, &nodes, Some(&live), true).steps, []);
     }
 
     #[test]

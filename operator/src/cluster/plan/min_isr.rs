@@ -13,36 +13,36 @@ use crate::kafka::ConfigChange;
 /// Proposes the change. Only an increase by the user is held or waits for the canary: a decrease
 /// cannot fail a write, and may be what makes partitions writable again.
 #[must_use]
-pub(crate) fn propose(cluster: &Target, live: Option<&KafkaState>) -> Proposal {
-    let change = change(cluster, live);
+pub(crate) fn propose(target: &Target, live: Option<&KafkaState>) -> Proposal {
+    let change = change(target, live);
     let number = |text: Option<&String>| text?.parse::<usize>().ok();
     let current = number(live.and_then(|live| live.defaults.get(MIN_ISR)));
     let is_raised = change.contains_key(MIN_ISR)
         && current.is_some()
-        && number(cluster.config.get(MIN_ISR)) > current;
+        && number(target.config.get(MIN_ISR)) > current;
     let step = (!change.is_empty()).then_some(PlanStep::Kafka(AdminRequest::SetDefaults(change)));
-    if !is_raised || cluster.gate == RolloutGate::Rollback {
+    if !is_raised || target.gate == RolloutGate::Rollback {
         return Proposal::housekeeping(step);
     }
     let mut proposal = Proposal::idle(Operation::Reconfigure);
-    let nodes = cluster.nodes().map(|(id, _)| id);
+    let nodes = target.nodes().map(|(id, _)| id);
     proposal.actions.push(action(ActionType::Reconfigure, format!("{MIN_ISR} changed"), nodes));
-    proposal.steps.extend(step.filter(|_| cluster.gate.admits_all()));
+    proposal.steps.extend(step.filter(|_| target.gate.admits_all()));
     proposal
 }
 
 /// Whether the value differs from the spec and can be changed safely.
 #[must_use]
-pub(super) fn is_due(cluster: &Target, live: Option<&KafkaState>) -> bool {
-    change(cluster, live).contains_key(MIN_ISR)
+pub(super) fn is_due(target: &Target, live: Option<&KafkaState>) -> bool {
+    change(target, live).contains_key(MIN_ISR)
 }
 
 /// Returns the required changes to the cluster-wide broker configs.
-fn change(cluster: &Target, live: Option<&KafkaState>) -> ConfigChange {
+fn change(target: &Target, live: Option<&KafkaState>) -> ConfigChange {
     let mut change = ConfigChange::new();
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return change };
     // Brokers do not start with a non-numeric value.
-    let Ok(desired) = min_isr(cluster).parse::<usize>() else { return change };
+    let Ok(desired) = min_isr(target).parse::<usize>() else { return change };
     let current = live.defaults.get(MIN_ISR).and_then(|value| value.parse::<usize>().ok());
     let raised = current.is_none_or(|current| desired > current);
     if current != Some(desired) && (!raised || stays_writable(desired, live)) {
@@ -52,8 +52,8 @@ fn change(cluster: &Target, live: Option<&KafkaState>) -> ConfigChange {
 }
 
 /// Returns the configured `min.insync.replicas`, or the default for the broker count.
-fn min_isr(cluster: &Target) -> String {
-    with_overrides(cluster).remove(MIN_ISR).unwrap_or_else(|| "1".to_owned())
+fn min_isr(target: &Target) -> String {
+    with_overrides(target).remove(MIN_ISR).unwrap_or_else(|| "1".to_owned())
 }
 
 /// Whether every partition stays writable with this minimum, which is capped at its replication
@@ -107,8 +107,8 @@ mod tests {
     #[test]
     fn only_increase_waits_for_canary() {
         let proposed = |min_isr: i64, gate: RolloutGate| {
-            let cluster = Target { gate, ..with_user_min_isr(min_isr, 3) };
-            let proposal = propose(&cluster, Some(&with("2")));
+            let target = Target { gate, ..with_user_min_isr(min_isr, 3) };
+            let proposal = propose(&target, Some(&with("2")));
             (proposal.operation, proposal.steps.len())
         };
         assert_eq!(proposed(3, RolloutGate::Canary(0)), (Operation::Reconfigure, 0));

@@ -32,9 +32,9 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(5);
 const BASELINE_SAMPLES: usize = 9;
 
 /// Updates the throttle controller and the executor's other in-memory state.
-pub(crate) fn track(cluster: &Target, state: &mut ClusterState) {
-    state.moves.own_cordons = cordons::own(cluster, state);
-    let Some(view) = MoveView::new(cluster, state) else { return };
+pub(crate) fn track(target: &Target, state: &mut ClusterState) {
+    state.moves.own_cordons = cordons::own(target, state);
+    let Some(view) = MoveView::new(target, state) else { return };
     let run = throttle::next_run(&view);
     let is_idle = view.moves.ongoing.is_empty() && view.moves.journal.moves.is_empty();
     let sample = view.usage.at.zip(throttle::latency_micros(&view)).filter(|_| is_idle);
@@ -52,15 +52,15 @@ pub(crate) fn track(cluster: &Target, state: &mut ClusterState) {
 
 /// Proposes the upkeep of started moves and the next batch of each kind.
 #[must_use]
-pub(crate) fn propose(cluster: &Target, state: &ClusterState) -> Vec<Proposal> {
-    let Some(view) = MoveView::new(cluster, state) else { return Vec::new() };
+pub(crate) fn propose(target: &Target, state: &ClusterState) -> Vec<Proposal> {
+    let Some(view) = MoveView::new(target, state) else { return Vec::new() };
     let mut balance = proposal(&view, Operation::Balance, view.pending_balance());
     if view.live.under_replicated().next().is_some() {
         balance.steps.clear();
     }
-    let cached = super::dns::cached_by_clients(cluster, &state.observed);
+    let cached = super::dns::cached_by_clients(target, &state.observed);
     let is_cached = |(id, pool): (i32, &Pool)| cached.contains_key(&pool.pod(id)).then_some(id);
-    let leadership = leadership(&view, &cluster.nodes().filter_map(is_cached).collect());
+    let leadership = leadership(&view, &target.nodes().filter_map(is_cached).collect());
     let mut all = vec![
         Proposal::housekeeping(upkeep::steps(&view).into_iter().map(plan_step)),
         leadership,
@@ -91,7 +91,7 @@ fn leadership(view: &MoveView<'_>, cached: &BTreeSet<i32>) -> Proposal {
     let mut elections: Vec<_> = elections.map(|it| (it.topic.to_string(), it.index)).collect();
     elections.truncate(Limits::default().total);
     if proposal.steps.is_empty() && !elections.is_empty() {
-        let nodes = view.cluster.demoted.iter().copied();
+        let nodes = view.target.demoted.iter().copied();
         proposal.actions.push(action(ActionType::MoveLeaders, why(Cause::Evacuation), nodes));
         proposal.steps.push(plan_step(MoveStep(vec![MoveRequest::Elect(elections)])));
     }
@@ -146,12 +146,12 @@ fn start(view: &MoveView<'_>, operation: Operation, startable: &[Move]) -> Optio
 
 fn planned_action(view: &MoveView<'_>, cause: Cause, moves: &[Move]) -> PlannedAction {
     let (type_, nodes): (_, BTreeSet<i32>) = match cause {
-        Cause::Evacuation => (ActionType::MoveLeaders, view.cluster.demoted.clone()),
+        Cause::Evacuation => (ActionType::MoveLeaders, view.target.demoted.clone()),
         Cause::Restoration => (
             ActionType::MoveLeaders,
             moves.iter().filter_map(|it| it.to.first()).copied().collect(),
         ),
-        Cause::Drain => (ActionType::MoveReplicas, &view.cluster.leaving | &view.cluster.drained),
+        Cause::Drain => (ActionType::MoveReplicas, &view.target.leaving | &view.target.drained),
         // A later plan may choose other brokers, which must not need another approval.
         _ => (ActionType::MoveReplicas, view.destinations().collect()),
     };

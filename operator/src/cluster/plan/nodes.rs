@@ -17,7 +17,7 @@ use crate::k8s::pods::{has_started, is_main_serving, phase};
 
 /// Returns all desired nodes, ordered by ID.
 #[must_use]
-pub(crate) fn nodes(cluster: &Target, observed: &Observed) -> Vec<Node> {
+pub(crate) fn nodes(target: &Target, observed: &Observed) -> Vec<Node> {
     let node = |(id, pool): (i32, &crate::cluster::spec::Pool)| {
         let set = observed.stateful_sets.get(&pool.full_name);
         let pod = observed.pods.get(&pool.pod(id)).map(|pod| {
@@ -31,21 +31,21 @@ pub(crate) fn nodes(cluster: &Target, observed: &Observed) -> Vec<Node> {
                 phase: phase(pod, BROKER_CONTAINER, observed.at),
                 is_serving: is_main_serving(pod, BROKER_CONTAINER),
                 outdated: outdated
-                    .map(|(set, _)| restart_reason(cluster, set, pod))
+                    .map(|(set, _)| restart_reason(target, set, pod))
                     .or(requested_restart(pod))
-                    .or(auto_join::restart_reason(cluster, id, pod).filter(|_| pool.controller)),
+                    .or(auto_join::restart_reason(target, id, pod).filter(|_| pool.controller)),
             }
         });
         Node {
             id,
             broker: pool.broker,
-            controller: pool.controller && cluster.votes(id),
+            controller: pool.controller && target.votes(id),
             pool: pool.name.clone(),
             rejected: observed.rejected_pods.contains_key(&pool.pod(id)),
             pod,
         }
     };
-    cluster.nodes().map(node).collect()
+    target.nodes().map(node).collect()
 }
 
 /// Returns the restart reason if the pod has the restart annotation.
@@ -57,7 +57,7 @@ fn requested_restart(pod: &Pod) -> Option<&'static str> {
 /// Builds the node list of the status.
 #[must_use]
 pub(crate) fn statuses(
-    cluster: &Target,
+    target: &Target,
     nodes: &[Node],
     observed: &Observed,
     live: Option<&KafkaState>,
@@ -71,10 +71,10 @@ pub(crate) fn statuses(
         state: state(node, observed.pods.get(&pool.pod(node.id)), live),
         restart: node.pod.as_ref().and_then(|pod| pod.outdated).map(str::to_owned),
         partitions_left: live
-            .filter(|_| cluster.is_cordoned(node.id))
+            .filter(|_| target.is_cordoned(node.id))
             .and_then(|live| i32::try_from(live.partitions_left(node.id)?).ok()),
     };
-    nodes.iter().zip(cluster.nodes()).map(status).collect()
+    nodes.iter().zip(target.nodes()).map(status).collect()
 }
 
 fn state(node: &Node, pod: Option<&Pod>, live: Option<&KafkaState>) -> NodeState {
@@ -108,12 +108,12 @@ mod tests {
 
     #[test]
     fn restart_annotation_marks_node_outdated() {
-        let cluster = three_node_cluster();
-        let mut observed = running(&cluster);
+        let target = three_node_cluster();
+        let mut observed = running(&target);
         let mut restarts = |value: &str| {
             let pod = observed.pods.get_mut("events-brokers-1").unwrap();
             pod.annotations_mut().insert(RESTART.to_owned(), value.to_owned());
-            let nodes = nodes(&cluster, &observed).into_iter();
+            let nodes = nodes(&target, &observed).into_iter();
             let outdated = nodes.filter(|node| node.pod.as_ref().unwrap().outdated.is_some());
             outdated.map(|node| node.id).collect::<Vec<i32>>()
         };

@@ -35,12 +35,12 @@ use crate::k8s::rendered::{APPLIED, Rendered, rendered};
 ///
 /// Fails if an object of the same name has another owner.
 pub(crate) fn changes(
-    cluster: &Target,
+    target: &Target,
     desired: &[Rendered],
     observed: &Observed,
 ) -> Result<Vec<KubeAction>, Conflict> {
-    let mut actions: Vec<KubeAction> = drop_policy(cluster, observed).into_iter().collect();
-    actions.extend(delete_external_objects(cluster, desired, observed));
+    let mut actions: Vec<KubeAction> = drop_policy(target, observed).into_iter().collect();
+    actions.extend(delete_external_objects(target, desired, observed));
     // Create pools in name order. If two clusters compete for names, the one that creates the first
     // object gets them all.
     let mut desired: Vec<&Rendered> = desired.iter().collect();
@@ -50,22 +50,22 @@ pub(crate) fn changes(
         let Some(live) = observed.object(rendered) else {
             let is_set = rendered.api.kind == "StatefulSet";
             let is_match = |pool: &&Pool| is_set && pool.full_name == rendered.name;
-            let pool = cluster.pools.iter().find(is_match);
+            let pool = target.pools.iter().find(is_match);
             if pool.is_none_or(|pool| blocking_leftover(pool, observed).is_none()) {
                 actions.push(KubeAction::Apply(rendered.clone().only_if_new()));
                 actions.extend(pool.and_then(|pool| keep_restarted(pool, observed)));
             }
             continue;
         };
-        let metadata = check_owner(cluster, &rendered.title(), live)?;
+        let metadata = check_owner(target, &rendered.title(), live)?;
         if metadata.deletion_timestamp.is_some() {
             continue;
         }
         match observed.stateful_sets.get(&rendered.name) {
             Some(set) if rendered.api.kind == "StatefulSet" => {
-                actions.extend(stateful_set(cluster, rendered, set, live, observed));
+                actions.extend(stateful_set(target, rendered, set, live, observed));
             }
-            _ if is_deferred(cluster, observed, &metadata, live, Some(&rendered.value)) => {}
+            _ if is_deferred(target, observed, &metadata, live, Some(&rendered.value)) => {}
             _ if differs(rendered, live, observed) => {
                 actions.push(KubeAction::Apply(rendered.clone()));
             }
@@ -77,26 +77,26 @@ pub(crate) fn changes(
 
 /// Updates an existing PodDisruptionBudget, apart from the other objects.
 pub(crate) fn budget_change(
-    cluster: &Target,
+    target: &Target,
     budget: &Budget,
     observed: &Observed,
 ) -> Option<KubeAction> {
-    let object = rendered(pod_disruption_budget::build(cluster, budget));
-    check_owner(cluster, &object.title(), observed.object(&object)?).ok()?;
+    let object = rendered(pod_disruption_budget::build(target, budget));
+    check_owner(target, &object.title(), observed.object(&object)?).ok()?;
     (observed.budget().as_ref() != Some(budget)).then_some(KubeAction::Apply(object))
 }
 
 /// Deletes the NetworkPolicy if the spec disables it.
-fn drop_policy(cluster: &Target, observed: &Observed) -> Option<KubeAction> {
-    let live = observed.objects.get(&("NetworkPolicy".to_owned(), cluster.name.clone()))?;
-    let uid = check_owner(cluster, "NetworkPolicy", live).ok()?.uid?;
-    (!cluster.network_policy).then(|| KubeAction::DropPolicy { name: cluster.name.clone(), uid })
+fn drop_policy(target: &Target, observed: &Observed) -> Option<KubeAction> {
+    let live = observed.objects.get(&("NetworkPolicy".to_owned(), target.name.clone()))?;
+    let uid = check_owner(target, "NetworkPolicy", live).ok()?.uid?;
+    (!target.network_policy).then(|| KubeAction::DropPolicy { name: target.name.clone(), uid })
 }
 
 /// Deletes the Services and routes of removed listeners and brokers, since load balancers cost
 /// money.
 fn delete_external_objects(
-    cluster: &Target,
+    target: &Target,
     desired: &[Rendered],
     observed: &Observed,
 ) -> Vec<KubeAction> {
@@ -104,10 +104,10 @@ fn delete_external_objects(
         if desired.iter().any(|it| it.api.kind == *kind && it.name == *name) {
             return None;
         }
-        let metadata = check_owner(cluster, name, live).ok()?;
+        let metadata = check_owner(target, name, live).ok()?;
         if metadata.deletion_timestamp.is_some()
             || !metadata.labels.as_ref()?.contains_key(LISTENER)
-            || is_deferred(cluster, observed, &metadata, live, None)
+            || is_deferred(target, observed, &metadata, live, None)
         {
             return None;
         }
@@ -138,13 +138,13 @@ fn keep_restarted(pool: &Pool, observed: &Observed) -> Option<KubeAction> {
 }
 
 fn stateful_set(
-    cluster: &Target,
+    target: &Target,
     rendered: &Rendered,
     set: &StatefulSet,
     live: &Value,
     observed: &Observed,
 ) -> Vec<KubeAction> {
-    let Some(pool) = cluster.pools.iter().find(|pool| pool.full_name == rendered.name) else {
+    let Some(pool) = target.pools.iter().find(|pool| pool.full_name == rendered.name) else {
         return Vec::new();
     };
     let mut actions = resize::steps(pool, observed);
@@ -182,7 +182,7 @@ pub(crate) fn runs_revision(pod: &Pod, revision: &str) -> bool {
 
 /// Returns the restart reason for a pod at an older revision.
 #[must_use]
-pub(crate) fn restart_reason(cluster: &Target, set: &StatefulSet, pod: &Pod) -> &'static str {
+pub(crate) fn restart_reason(target: &Target, set: &StatefulSet, pod: &Pod) -> &'static str {
     let template = set.spec.as_ref().map(|spec| &spec.template);
     let desired = |name: &str| {
         let annotations = template?.metadata.as_ref()?.annotations.as_ref()?;
@@ -198,7 +198,7 @@ pub(crate) fn restart_reason(cluster: &Target, set: &StatefulSet, pod: &Pod) -> 
         |config: Option<&String>| config.map_or(TlsStage::Plaintext, |config| stage_of(config));
     let direction = stage(desired(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
     match (desired_image != runs, upgraded) {
-        (true, true) if !cluster.image_given && was_default => {
+        (true, true) if !target.image_given && was_default => {
             "the operator was upgraded, which changed the default image"
         }
         (true, _) => "its image changed",

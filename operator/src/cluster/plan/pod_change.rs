@@ -24,8 +24,8 @@ pub(super) struct PodChange<'a> {
 
 impl<'a> PodChange<'a> {
     /// Returns `None` if the node has no pod or StatefulSet.
-    pub(super) fn of(cluster: &Target, observed: &'a Observed, id: i32) -> Option<Self> {
-        let (_, pool) = cluster.nodes().find(|(node, _)| *node == id)?;
+    pub(super) fn of(target: &Target, observed: &'a Observed, id: i32) -> Option<Self> {
+        let (_, pool) = target.nodes().find(|(node, _)| *node == id)?;
         let pod = observed.pods.get(&pool.pod(id))?;
         let template = &observed.stateful_sets.get(&pool.full_name)?.spec.as_ref()?.template;
         let (old, new) = (properties(&pod.metadata)?, properties(template.metadata.as_ref()?)?);

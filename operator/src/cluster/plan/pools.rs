@@ -19,57 +19,57 @@ use crate::cluster::target::Target;
 /// Fails if no other pool is running, to avoid creating a partial cluster. Also fails if a
 /// conflicting pool has running voters, which would be removed from the quorum.
 pub(crate) fn exclude_conflicting(
-    cluster: &mut Target,
+    target: &mut Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Result<Option<Conflict>, Conflict> {
     let conflict = |pool: &Pool| {
         let id_conflict = || {
-            renumbered(pool, cluster, observed)
-                .or_else(|| takes_over(pool, cluster, observed, live))
+            renumbered(pool, target, observed)
+                .or_else(|| takes_over(pool, target, observed, live))
                 .filter(|_| !observed.has_nodes(pool))
         };
-        name_conflict(pool, cluster, observed).or_else(id_conflict)
+        name_conflict(pool, target, observed).or_else(id_conflict)
     };
-    let pools = cluster.pools.iter();
+    let pools = target.pools.iter();
     let conflicts: BTreeMap<String, Conflict> =
         pools.filter_map(|pool| Some((pool.name.clone(), conflict(pool)?))).collect();
     let Some(first) = conflicts.values().next().cloned() else { return Ok(None) };
     let is_running = |pool: &Pool| !conflicts.contains_key(&pool.name) && observed.has_nodes(pool);
-    if !cluster.pools.iter().any(is_running) {
+    if !target.pools.iter().any(is_running) {
         return Err(first);
     }
     let votes = |pool: &&Pool| {
         observed.has_nodes(pool)
-            && observed.id_range(pool).any(|id| cluster.known_voters.contains(&id))
+            && observed.id_range(pool).any(|id| target.known_voters.contains(&id))
     };
-    let mut voting = cluster.pools.iter().filter(votes);
+    let mut voting = target.pools.iter().filter(votes);
     if let Some(conflict) = voting.find_map(|pool| conflicts.get(&pool.name)) {
         return Err(conflict.clone());
     }
-    cluster.pools.retain(|pool| !conflicts.contains_key(&pool.name));
-    cluster.voters = &cluster.voters & &cluster.controller_ids();
+    target.pools.retain(|pool| !conflicts.contains_key(&pool.name));
+    target.voters = &target.voters & &target.controller_ids();
     Ok(Some(first))
 }
 
 /// Returns a conflict if a pool's objects have another owner. Pools of two clusters can yield the
 /// same object names.
-fn name_conflict(pool: &Pool, cluster: &Target, observed: &Observed) -> Option<Conflict> {
+fn name_conflict(pool: &Pool, target: &Target, observed: &Observed) -> Option<Conflict> {
     ["ConfigMap", "StatefulSet"].into_iter().find_map(|kind| {
         let live = observed.objects.get(&(kind.to_owned(), pool.full_name.clone()))?;
-        check_owner(cluster, &format!("{kind} {}", pool.full_name), live).err()
+        check_owner(target, &format!("{kind} {}", pool.full_name), live).err()
     })
 }
 
 /// Returns a conflict if a pool's ID range no longer matches its PVCs. IDs are contiguous, so the
 /// pool could gain hundreds of nodes, overlap another pool, or miss the nodes with data.
-fn renumbered(pool: &Pool, cluster: &Target, observed: &Observed) -> Option<Conflict> {
+fn renumbered(pool: &Pool, target: &Target, observed: &Observed) -> Option<Conflict> {
     let ids = observed.claims.keys().filter_map(|name| pool.node_of_claim(name));
     let ids: BTreeSet<i32> = ids.collect();
     let overlaps = ids.contains(&pool.first_node_id) || pool.node_ids().any(|id| ids.contains(&id));
     let pool_range = observed.id_range(pool);
     let is_shared = ids.first() != Some(&pool.first_node_id)
-        && cluster.pools.iter().filter(|other| other.name != pool.name).any(|other| {
+        && target.pools.iter().filter(|other| other.name != pool.name).any(|other| {
             let other = observed.id_range(other);
             pool_range.start < other.end && other.start < pool_range.end
         });
@@ -94,10 +94,10 @@ mod tests {
     #[test]
     fn rejects_pool_whose_ids_do_not_match_its_pvcs() {
         let with_first_id = |first: i32, marks: &[&[&str]]| {
-            let mut cluster = three_node_cluster();
-            let claims = disks(&cluster.pools[0], marks);
-            cluster.pools[0].first_node_id = first;
-            exclude_conflicting(&mut cluster, &Observed { claims, ..Observed::default() }, None)
+            let mut target = three_node_cluster();
+            let claims = disks(&target.pools[0], marks);
+            target.pools[0].first_node_id = first;
+            exclude_conflicting(&mut target, &Observed { claims, ..Observed::default() }, None)
         };
         let votes: &[&str] = &[QUORUM_FORMED, VOTES_IN];
         let removed: &[&str] = &[QUORUM_FORMED, LEAVING];
@@ -106,14 +106,14 @@ mod tests {
         assert!(lower.to_string().contains("with firstNodeId: 0"), "{lower}");
         assert_eq!(with_first_id(3, &[removed; 3]), Ok(None), "the nodes had been removed");
         // IDs start at 0, but the PVCs belong to nodes 100 to 102.
-        let mut cluster = three_node_cluster();
-        cluster.pools[0].first_node_id = 100;
+        let mut target = three_node_cluster();
+        target.pools[0].first_node_id = 100;
         let old =
-            (100..103).map(|id| (cluster.pools[0].claim(id), PersistentVolumeClaim::default()));
+            (100..103).map(|id| (target.pools[0].claim(id), PersistentVolumeClaim::default()));
         let observed = Observed { claims: old.collect(), ..Observed::default() };
-        assert_eq!(exclude_conflicting(&mut cluster, &observed, None), Ok(None));
-        cluster.pools[0].first_node_id = 0;
-        assert!(exclude_conflicting(&mut cluster, &observed, None).is_err());
+        assert_eq!(exclude_conflicting(&mut target, &observed, None), Ok(None));
+        target.pools[0].first_node_id = 0;
+        assert!(exclude_conflicting(&mut target, &observed, None).is_err());
     }
 
     /// Combined nodes from ID 0, and a broker pool `more` from ID `first`.

@@ -11,20 +11,20 @@ use crate::cluster::state::ClusterState;
 use crate::cluster::target::Target;
 
 /// Whether a restart would change a broker's addresses while the new ones are invalid or shared.
-pub(super) fn gets_bad_address(cluster: &Target, state: &ClusterState, id: i32) -> bool {
+pub(super) fn gets_bad_address(target: &Target, state: &ClusterState, id: i32) -> bool {
     let observed = &state.observed;
-    let node = cluster.nodes().find(|(node, _)| *node == id);
-    let Some(((_, pool), change)) = node.zip(PodChange::of(cluster, observed, id)) else {
+    let node = target.nodes().find(|(node, _)| *node == id);
+    let Some(((_, pool), change)) = node.zip(PodChange::of(target, observed, id)) else {
         return false;
     };
-    let (dynamic, is_final) = has_dynamic_addresses(cluster, pool)
-        .then(|| advertised(cluster, id, pool, observed, &earlier_addresses(cluster, observed)))
+    let (dynamic, is_final) = has_dynamic_addresses(target, pool)
+        .then(|| advertised(target, id, pool, observed, &earlier_addresses(target, observed)))
         .unzip();
     let is_changed = is_final == Some(false)
         || dynamic.as_ref() != change.pod.annotations().get(ADVERTISED)
         || static_addresses(change.pod.spec.as_ref())
             != static_addresses(change.template.spec.as_ref());
-    is_changed && addresses::error(cluster, observed).is_some()
+    is_changed && addresses::error(target, observed).is_some()
 }
 
 fn static_addresses(spec: Option<&PodSpec>) -> Option<&String> {
@@ -33,7 +33,7 @@ fn static_addresses(spec: Option<&PodSpec>) -> Option<&String> {
 }
 
 /// Whether a node needs a new certificate, CA or console key while its Secret cannot be updated.
-pub(super) fn lacks_certificate(cluster: &Target, state: &ClusterState, id: i32) -> bool {
+pub(super) fn lacks_certificate(target: &Target, state: &ClusterState, id: i32) -> bool {
     let needs_new_file = |change: PodChange<'_>| {
         let mut files = change.new.iter().filter(|(_, value)| {
             value.contains("/listener-") || console::entry_in(value).is_some()
@@ -41,12 +41,12 @@ pub(super) fn lacks_certificate(cluster: &Target, state: &ClusterState, id: i32)
         files.any(|(name, value)| change.old.get(name) != Some(value))
     };
     state.has_stale_certificates
-        && PodChange::of(cluster, &state.observed, id).is_some_and(needs_new_file)
+        && PodChange::of(target, &state.observed, id).is_some_and(needs_new_file)
 }
 
 /// Whether Kubernetes would reject the pod that replaces a node's.
-pub(super) fn is_template_rejected(cluster: &Target, state: &ClusterState, id: i32) -> bool {
-    cluster.pools.iter().any(|pool| {
+pub(super) fn is_template_rejected(target: &Target, state: &ClusterState, id: i32) -> bool {
+    target.pools.iter().any(|pool| {
         pool.has_node(id) && state.observed.rejected_templates.contains_key(&pool.full_name)
     })
 }

@@ -24,17 +24,17 @@ pub(crate) fn formed_before(observed: &Observed) -> bool {
 /// Returns updates to the voter annotations of controller PVCs. Lagging voters are left unchanged.
 #[must_use]
 pub(crate) fn marks(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Vec<KubeAction> {
-    let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
+    let Some(live) = live.filter(|live| target.quorum_formed && live.quorum.leader.is_some())
     else {
         return Vec::new();
     };
-    let cluster_name = qualified_name(cluster);
+    let cluster_name = qualified_name(target);
     let mark = |(name, claim): (&String, &PersistentVolumeClaim)| {
-        let mut controllers = cluster.pools.iter().filter(|pool| pool.controller);
+        let mut controllers = target.pools.iter().filter(|pool| pool.controller);
         let id = controllers.find_map(|pool| pool.node_of_claim(name))?;
         let marked = claim.annotations().get(VOTES_IN);
         let votes_in = live.quorum.is_caught_up_voter(id).then(|| cluster_name.clone());
@@ -54,8 +54,8 @@ pub(crate) fn marks(
 /// # Errors
 ///
 /// Fails if there is more than one such PVC.
-pub(crate) fn check_not_moved(cluster: &Target, observed: &Observed) -> Result<(), Conflict> {
-    let cluster_name = qualified_name(cluster);
+pub(crate) fn check_not_moved(target: &Target, observed: &Observed) -> Result<(), Conflict> {
+    let cluster_name = qualified_name(target);
     let mut moved = observed.claims.iter().filter_map(|(name, claim)| {
         let from = claim.annotations().get(VOTES_IN)?;
         (*from != cluster_name).then(|| Conflict::Moved { disk: name.clone(), from: from.clone() })
@@ -67,25 +67,24 @@ pub(crate) fn check_not_moved(cluster: &Target, observed: &Observed) -> Result<(
 }
 
 /// The cluster's `namespace/name`, as recorded on its PVCs.
-fn qualified_name(cluster: &Target) -> String {
-    format!("{}/{}", cluster.namespace, cluster.name)
+fn qualified_name(target: &Target) -> String {
+    format!("{}/{}", target.namespace, target.name)
 }
 
 /// Returns a message if the metadata is lost because too many voters have empty volumes.
 #[must_use]
 pub(crate) fn metadata_loss(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     nodes: &[Node],
     live: Option<&KafkaState>,
 ) -> Option<String> {
     let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
-    if has_leader || !formed_before(observed) && !cluster.quorum_formed {
+    if has_leader || !formed_before(observed) && !target.quorum_formed {
         return None;
     }
-    let voters =
-        if cluster.known_voters.is_empty() { &cluster.voters } else { &cluster.known_voters };
-    let controllers = cluster.nodes().zip(nodes).filter(|((id, _), _)| voters.contains(id));
+    let voters = if target.known_voters.is_empty() { &target.voters } else { &target.known_voters };
+    let controllers = target.nodes().zip(nodes).filter(|((id, _), _)| voters.contains(id));
     let empty = controllers.filter(|((id, pool), node)| {
         let is_starting = matches!(&node.pod, Some(pod) if pod.phase != PodState::Ready);
         is_starting && observed.claims.get(&pool.claim(*id)).is_some_and(|claim| !is_marked(claim))

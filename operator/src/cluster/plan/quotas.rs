@@ -22,35 +22,35 @@ const NAMES: [(&str, &str); 4] = [
 
 /// Returns the request that aligns the default quotas with the spec, if they differ.
 #[must_use]
-pub(crate) fn request(cluster: &Target, live: Option<&KafkaState>) -> Option<AdminRequest> {
+pub(crate) fn request(target: &Target, live: Option<&KafkaState>) -> Option<AdminRequest> {
     let current = live.filter(|live| live.quorum.leader.is_some())?.default_quotas.as_ref()?;
-    if cluster.default_quotas.is_none() && !cluster.known_default_quotas.managed {
+    if target.default_quotas.is_none() && !target.known_default_quotas.managed {
         return None;
     }
-    let desired = cluster.default_quotas.as_ref().map(values).unwrap_or_default();
+    let desired = target.default_quotas.as_ref().map(values).unwrap_or_default();
     let change: DefaultQuotaChange = NAMES
         .into_iter()
         .zip(desired)
         .filter(|((_, key), value)| current.get(*key) != value.as_ref())
         .map(|((_, key), value)| (key.to_owned(), value))
         .collect();
-    let exempt = exempt_users(cluster).to_vec();
+    let exempt = exempt_users(target).to_vec();
     (!change.is_empty()).then_some(AdminRequest::SetDefaultQuotas { change, exempt })
 }
 
 /// Returns the request that exempts the nodes and the operator from default quotas. Requires
 /// inter-node TLS, since they otherwise share the anonymous principal with clients.
 #[must_use]
-pub(crate) fn exemption(cluster: &Target, live: Option<&KafkaState>) -> Option<AdminRequest> {
+pub(crate) fn exemption(target: &Target, live: Option<&KafkaState>) -> Option<AdminRequest> {
     let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
-    (cluster.stage != TlsStage::Plaintext && !inherited.is_empty())
+    (target.stage != TlsStage::Plaintext && !inherited.is_empty())
         .then(|| AdminRequest::ExemptFromQuotas(inherited.clone()))
 }
 
 /// The users of the nodes and of the operator.
 #[must_use]
-pub(crate) fn exempt_users(cluster: &Spec) -> [String; 2] {
-    [cluster.node_subject(), cluster.operator_subject()].map(|subject| format!("CN={subject}"))
+pub(crate) fn exempt_users(spec: &Spec) -> [String; 2] {
+    [spec.node_subject(), spec.operator_subject()].map(|subject| format!("CN={subject}"))
 }
 
 /// Returns the keys of the default quotas that `user_quotas` does not override.
@@ -65,13 +65,13 @@ pub(crate) fn inherited(defaults: &DefaultQuotas, user_quotas: Option<&Quotas>) 
 
 /// Returns the status of the default quotas, falling back to the last known values.
 #[must_use]
-pub(crate) fn status(cluster: &Target, live: Option<&KafkaState>) -> DefaultUserQuotasStatus {
-    let last_status = &cluster.known_default_quotas;
+pub(crate) fn status(target: &Target, live: Option<&KafkaState>) -> DefaultUserQuotasStatus {
+    let last_status = &target.known_default_quotas;
     let current = live.and_then(|live| live.default_quotas.as_ref());
     let are_removed = current.is_some_and(DefaultQuotas::is_empty);
     DefaultUserQuotasStatus {
         effective: current.map(describe).or_else(|| last_status.effective.clone()),
-        managed: cluster.default_quotas.is_some() || (last_status.managed && !are_removed),
+        managed: target.default_quotas.is_some() || (last_status.managed && !are_removed),
     }
 }
 
@@ -106,18 +106,18 @@ mod tests {
     use crate::cluster::state::ClusterState;
 
     fn with_spec(quotas: Value, was_managed: bool) -> Target {
-        let mut cluster =
+        let mut target =
             cluster(|raw| raw.spec.default_user_quotas = serde_json::from_value(quotas).unwrap());
-        cluster.known_default_quotas.managed = was_managed;
-        cluster
+        target.known_default_quotas.managed = was_managed;
+        target
     }
 
     fn brokers_with(quotas: Value) -> KafkaState {
         KafkaState { default_quotas: serde_json::from_value(quotas).unwrap(), ..healthy() }
     }
 
-    fn change(cluster: &Target, live: &KafkaState) -> Value {
-        match request(cluster, Some(live)) {
+    fn change(target: &Target, live: &KafkaState) -> Value {
+        match request(target, Some(live)) {
             Some(AdminRequest::SetDefaultQuotas { change, exempt }) => {
                 assert_eq!(exempt, ["CN=events-node", "CN=events-operator"]);
                 json!(change)
@@ -128,17 +128,17 @@ mod tests {
 
     #[test]
     fn spec_overrides_broker_default_quotas() {
-        let cluster = with_spec(json!({"requestPercentage": 50}), false);
+        let target = with_spec(json!({"requestPercentage": 50}), false);
         let other = brokers_with(json!({"producer_byte_rate": 1024}));
         let expected = json!({"producer_byte_rate": null, "request_percentage": 50});
-        assert_eq!(change(&cluster, &other), expected);
-        let observed = running(&cluster);
+        assert_eq!(change(&target, &other), expected);
+        let observed = running(&target);
         let state = ClusterState { observed, live: Some(other.clone()), ..ClusterState::default() };
-        let steps = steps_for(&cluster, &state);
-        assert!(steps.contains(&PlanStep::Kafka(request(&cluster, Some(&other)).unwrap())));
+        let steps = steps_for(&target, &state);
+        assert!(steps.contains(&PlanStep::Kafka(request(&target, Some(&other)).unwrap())));
         let applied = brokers_with(json!({"request_percentage": 50}));
-        assert_eq!(change(&cluster, &applied), Value::Null);
-        assert_eq!(change(&cluster, &brokers_with(Value::Null)), Value::Null);
+        assert_eq!(change(&target, &applied), Value::Null);
+        assert_eq!(change(&target, &brokers_with(Value::Null)), Value::Null);
     }
 
     #[test]
@@ -156,26 +156,26 @@ mod tests {
 
     #[test]
     fn exempts_operator_from_unmanaged_default_quotas() {
-        let mut cluster = with_spec(Value::Null, false);
-        cluster.stage = TlsStage::TlsOnly;
+        let mut target = with_spec(Value::Null, false);
+        target.stage = TlsStage::TlsOnly;
         let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
-        assert_eq!(exemption(&cluster, Some(&live)), None);
+        assert_eq!(exemption(&target, Some(&live)), None);
         let user_quotas = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
         let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&user_quotas));
         assert_eq!(keys, ["request_percentage"]);
         live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
         let expected = AdminRequest::ExemptFromQuotas(live.inherited_quotas.clone());
-        assert_eq!(exemption(&cluster, Some(&live)), Some(expected));
-        cluster.stage = TlsStage::Plaintext;
-        assert_eq!(exemption(&cluster, Some(&live)), None);
+        assert_eq!(exemption(&target, Some(&live)), Some(expected));
+        target.stage = TlsStage::Plaintext;
+        assert_eq!(exemption(&target, Some(&live)), None);
     }
 
     #[test]
     fn reports_misspelled_quota_as_unlimited() {
-        let cluster = with_spec(json!({"requestPercentage": 50, "producerBytesRate": 1}), false);
-        let applied = brokers_with(change(&cluster, &brokers_with(json!({}))));
+        let target = with_spec(json!({"requestPercentage": 50, "producerBytesRate": 1}), false);
+        let applied = brokers_with(change(&target, &brokers_with(json!({}))));
         let expected = "producerByteRate unlimited, consumerByteRate unlimited, \
                         requestPercentage 50, controllerMutationRate unlimited";
-        assert_eq!(status(&cluster, Some(&applied)).effective.as_deref(), Some(expected));
+        assert_eq!(status(&target, Some(&applied)).effective.as_deref(), Some(expected));
     }
 }

@@ -16,13 +16,13 @@ use crate::k8s::pods::PodState;
 /// takes a healthy cluster in which a node of the same pool has restarted first, even if there is
 /// no canary.
 pub(super) fn widen<'a>(
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     nodes: &'a [Node],
     next: &Node,
 ) -> Option<Vec<&'a Node>> {
     let (observed, live) = (&state.observed, state.live.as_ref()?);
-    if cluster.rollout.restart_by != Some(RestartUnit::Rack) || cluster.gate != RolloutGate::Open {
+    if target.rollout.restart_by != Some(RestartUnit::Rack) || target.gate != RolloutGate::Open {
         return None;
     }
     let is_ready = |node: &&Node| roll::phase(node) == Some(PodState::Ready);
@@ -31,12 +31,12 @@ pub(super) fn widen<'a>(
     let is_healthy = is_ready(&next)
         && observed.unresolved.is_empty()
         && outdated.iter().all(|it| live.quorum.is_current(it.id))
-        && budget::unavailable(cluster, observed, nodes, live).is_empty();
+        && budget::unavailable(target, observed, nodes, live).is_empty();
     if !is_healthy || !updated.iter().any(|it| it.pool == next.pool) {
         return None;
     }
     let is_active = |node: &Node| live.quorum.leader == Some(node.id);
-    let racks = racks::of_nodes(cluster, observed, live);
+    let racks = racks::of_nodes(target, observed, live);
     let mut by_rack: BTreeMap<&str, Vec<&Node>> = BTreeMap::new();
     // The brokers' controlled shutdown needs the active controller.
     for node in outdated.into_iter().filter(|it| it.broker || !is_active(it)) {

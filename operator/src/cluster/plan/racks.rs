@@ -20,8 +20,8 @@ const LATE: &str = "it started before its rack was known";
 
 /// Returns the actions that annotate waiting pods with their racks.
 #[must_use]
-pub(crate) fn rack_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAction> {
-    let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
+pub(crate) fn rack_actions(target: &Target, observed: &Observed) -> Vec<KubeAction> {
+    let waiting = target.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let rack = |pod: &k8s_openapi::api::core::v1::Pod| {
         if pod.annotations().contains_key(RACK) || pod.metadata.deletion_timestamp.is_some() {
             return None;
@@ -29,7 +29,7 @@ pub(crate) fn rack_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAct
         let node = pod.spec.as_ref()?.node_name.as_ref()?;
         let rack = observed.racks.get(node)?.clone();
         // Kubernetes may have copied the label to the pod, which needs no permission on Nodes.
-        let rack = rack.or_else(|| pod.labels().get(&cluster.topology_key).cloned());
+        let rack = rack.or_else(|| pod.labels().get(&target.topology_key).cloned());
         Some(KubeAction::SetRack {
             pod: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
@@ -41,16 +41,16 @@ pub(crate) fn rack_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAct
 
 /// Returns the rack of each node that has one.
 pub(crate) fn of_nodes<'a>(
-    cluster: &'a Target,
+    target: &'a Target,
     observed: &'a Observed,
     live: &'a KafkaState,
 ) -> BTreeMap<i32, &'a str> {
     let of_host = |pod: &str| {
         let pod = observed.pods.get(pod)?;
         let label = observed.racks.get(pod.spec.as_ref()?.node_name.as_ref()?)?;
-        label.as_ref().or_else(|| pod.labels().get(&cluster.topology_key))
+        label.as_ref().or_else(|| pod.labels().get(&target.topology_key))
     };
-    let racks = cluster.nodes().filter_map(|(id, pool)| {
+    let racks = target.nodes().filter_map(|(id, pool)| {
         let rack = if pool.broker {
             live.brokers.get(&id)?.rack.as_ref()
         } else {
@@ -63,20 +63,20 @@ pub(crate) fn of_nodes<'a>(
 
 /// Returns a message listing the brokers without a rack if `spec.rack` is set.
 #[must_use]
-pub(crate) fn missing_label_message(cluster: &Target, observed: &Observed) -> Option<String> {
+pub(crate) fn missing_label_message(target: &Target, observed: &Observed) -> Option<String> {
     let has_no_rack = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| rack.is_empty() || rack == NO_RACK)
     };
-    let dynamic_rack = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
+    let dynamic_rack = target.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let rackless = dynamic_rack.filter(|(id, pool)| has_no_rack(&pool.pod(*id)));
     let rackless: Vec<String> = rackless.map(|(id, _)| id.to_string()).collect();
-    (cluster.rack_configured && !rackless.is_empty()).then(|| {
+    (target.rack_configured && !rackless.is_empty()).then(|| {
         format!(
             "brokers {} have no rack: their Kubernetes nodes have no label {} \
              (spec.rack.topologyKey)",
             rackless.join(", "),
-            cluster.topology_key
+            target.topology_key
         )
     })
 }
@@ -85,11 +85,11 @@ pub(crate) fn missing_label_message(cluster: &Target, observed: &Observed) -> Op
 /// pods now have one. Skips single-broker clusters, where racks have no effect.
 pub(crate) fn mark_outdated(
     nodes: &mut [Node],
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) {
-    let Some(live) = live.filter(|_| cluster.brokers() > 1) else { return };
+    let Some(live) = live.filter(|_| target.brokers() > 1) else { return };
     let has_rack = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| !rack.is_empty() && rack != NO_RACK)
@@ -97,7 +97,7 @@ pub(crate) fn mark_outdated(
     // A fenced broker may still be registered with its previous rack.
     let registered_without_rack =
         |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
-    let dynamic_rack = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
+    let dynamic_rack = target.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
     for (node, _) in nodes.iter_mut().zip(dynamic_rack).filter(|(_, dynamic_rack)| *dynamic_rack) {
         let Some(pod) = node.pod.as_mut().filter(|pod| pod.phase == PodState::Ready) else {
             continue;
@@ -118,8 +118,8 @@ mod tests {
     use crate::cluster::fixtures::{cluster, running, three_node_cluster};
 
     /// Returns the brokers marked for restart after all registered without a rack.
-    fn restarted(cluster: &Target, written: &str, edit: impl FnOnce(&mut KafkaState)) -> Vec<i32> {
-        let mut observed = running(cluster);
+    fn restarted(target: &Target, written: &str, edit: impl FnOnce(&mut KafkaState)) -> Vec<i32> {
+        let mut observed = running(target);
         for pod in observed.pods.values_mut() {
             pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
         }
@@ -128,8 +128,8 @@ mod tests {
             (broker.rack, broker.fenced) = (None, false);
         }
         edit(&mut live);
-        let mut nodes = nodes(cluster, &observed);
-        mark_outdated(&mut nodes, cluster, &observed, Some(&live));
+        let mut nodes = nodes(target, &observed);
+        mark_outdated(&mut nodes, target, &observed, Some(&live));
         let late = |node: &&Node| node.pod.as_ref().is_some_and(|p| p.outdated == Some(LATE));
         nodes.iter().filter(late).map(|node| node.id).collect()
     }
@@ -146,17 +146,17 @@ mod tests {
     #[test]
     fn reports_missing_explicit_topology_label() {
         let reported = |key: Option<&str>, written: &str| {
-            let cluster = cluster(|raw| {
+            let target = cluster(|raw| {
                 raw.spec.node_pools[0].replicas = 3;
                 let rack = |key: &str| Rack { topology_key: key.to_owned() };
                 raw.spec.rack = key.map(rack);
             });
-            let mut observed = running(&cluster);
+            let mut observed = running(&target);
             let pods = observed.pods.values_mut().take(2);
             pods.for_each(|pod| {
                 pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
             });
-            missing_label_message(&cluster, &observed)
+            missing_label_message(&target, &observed)
         };
         let message = reported(Some("example.com/rakc"), NO_RACK).unwrap();
         assert!(message.starts_with("brokers 0, 1 have no rack"), "{message}");

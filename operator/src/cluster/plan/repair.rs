@@ -46,13 +46,13 @@ const LIMITS: [&str; 7] = [
 ];
 
 /// Returns a restart that unblocks the rolling update, if there is one.
-pub(super) fn next(cluster: &Target, state: &ClusterState, nodes: &[Node]) -> Option<RollAction> {
+pub(super) fn next(target: &Target, state: &ClusterState, nodes: &[Node]) -> Option<RollAction> {
     let nodes = roll::relied_on(nodes, state.live.as_ref());
-    let suspects = nodes.iter().filter(|node| is_suspect(cluster, state, node, &nodes));
-    let unclean = cluster.config.get(UNCLEAN_ELECTION);
+    let suspects = nodes.iter().filter(|node| is_suspect(target, state, node, &nodes));
+    let unclean = target.config.get(UNCLEAN_ELECTION);
     let diagnosis = Diagnosis {
         state,
-        gate: cluster.gate,
+        gate: target.gate,
         nodes: &nodes,
         uptimes: nodes.iter().map(|it| Some((it.id, uptime(it, state)?))).collect::<Option<_>>()?,
         suspects: suspects.map(|node| node.id).collect(),
@@ -78,8 +78,8 @@ fn uptime(node: &Node, state: &ClusterState) -> Option<SignedDuration> {
 }
 
 /// Whether a node's restart undoes a change, or lifts one of the [`LIMITS`].
-fn is_suspect(cluster: &Target, state: &ClusterState, node: &Node, nodes: &[Node]) -> bool {
-    let change = PodChange::of(cluster, &state.observed, node.id);
+fn is_suspect(target: &Target, state: &ClusterState, node: &Node, nodes: &[Node]) -> bool {
+    let change = PodChange::of(target, &state.observed, node.id);
     let Some(PodChange { pod, old, new, .. }) = change.filter(|_| is_outdated(node)) else {
         return false;
     };
@@ -96,7 +96,7 @@ fn is_suspect(cluster: &Target, state: &ClusterState, node: &Node, nodes: &[Node
         .filter_map(|other| state.observed.pods.get(&other.pod.as_ref()?.name))
         .filter(|other| other.labels().get(revision) != pod.labels().get(revision))
         .any(|other| other.creation_timestamp() < pod.creation_timestamp());
-    let is_undone = cluster.gate == RolloutGate::Rollback || is_reverted;
+    let is_undone = target.gate == RolloutGate::Rollback || is_reverted;
     is_undone && !runs_current_template(pod, &state.observed) || LIMITS.iter().any(is_lifted)
 }
 

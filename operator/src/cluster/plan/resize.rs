@@ -26,11 +26,11 @@ const RESIZE_CONDITIONS: [&str; 4] =
 
 /// Returns the condition reason and message of a size problem that needs user action.
 #[must_use]
-pub(crate) fn size_error(cluster: &Target, observed: &Observed) -> Option<(Reason, String)> {
-    if let Some(why) = too_large(cluster, observed) {
+pub(crate) fn size_error(target: &Target, observed: &Observed) -> Option<(Reason, String)> {
+    if let Some(why) = too_large(target, observed) {
         return Some((Reason::StorageCannotShrink, why));
     }
-    match expansion(cluster, observed)? {
+    match expansion(target, observed)? {
         Expansion::Failed(why) => Some((Reason::StorageCannotGrow, why)),
         Expansion::Pending(_) => None,
     }
@@ -62,11 +62,11 @@ pub(crate) enum Expansion {
 
 /// Returns the first incomplete expansion, preferring failed ones.
 #[must_use]
-pub(crate) fn expansion(cluster: &Target, observed: &Observed) -> Option<Expansion> {
+pub(crate) fn expansion(target: &Target, observed: &Observed) -> Option<Expansion> {
     let of_pool = |pool| {
         claims(pool, observed).filter_map(move |claim| claim_expansion(pool, claim, observed))
     };
-    let mut growing: Vec<Expansion> = cluster.pools.iter().flat_map(of_pool).collect();
+    let mut growing: Vec<Expansion> = target.pools.iter().flat_map(of_pool).collect();
     growing.sort_by_key(|growth| matches!(growth, Expansion::Pending(_)));
     growing.into_iter().next()
 }
@@ -105,7 +105,7 @@ fn claim_expansion(
 
 /// Returns a message if the spec tries to shrink a volume. Ignores volumes that were expanded
 /// externally.
-fn too_large(cluster: &Target, observed: &Observed) -> Option<String> {
+fn too_large(target: &Target, observed: &Observed) -> Option<String> {
     let too_large = |pool: &Pool| {
         let largest = max_requested(pool, observed);
         let claim = claims(pool, observed).find(|claim| is_larger(claim, pool))?;
@@ -120,7 +120,7 @@ fn too_large(cluster: &Target, observed: &Observed) -> Option<String> {
             )
         })
     };
-    cluster.pools.iter().find_map(too_large)
+    target.pools.iter().find_map(too_large)
 }
 
 /// Returns the largest size that the spec has requested for the existing volumes. It comes from the

@@ -19,12 +19,12 @@ use crate::k8s::pods::PodState;
 /// Returns the pools whose StatefulSet is about to change or has not observed its latest spec.
 /// Whether their pods are outdated is unknown.
 pub(super) fn unsettled_pools(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     actions: &[KubeAction],
 ) -> BTreeSet<String> {
     let changed: BTreeSet<&String> = actions.iter().filter_map(changed_set).collect();
-    let unsettled = cluster.pools.iter().filter(|pool| {
+    let unsettled = target.pools.iter().filter(|pool| {
         let set = observed.stateful_sets.get(&pool.full_name);
         changed.contains(&pool.full_name) || set.and_then(current_revision).is_none()
     });
@@ -42,19 +42,16 @@ fn changed_set(action: &KubeAction) -> Option<&String> {
 
 /// Returns the next action. While a pool is unsettled, only unready nodes of other pools restart.
 fn next(
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     nodes: &[Node],
     unsettled: &BTreeSet<String>,
 ) -> RollAction {
     let (observed, live) = (&state.observed, state.live.as_ref());
     if unsettled.is_empty() {
-        return dns::hold(
-            roll::next(nodes, live, state.remembered.rolling, cluster.gate),
-            observed,
-        );
+        return dns::hold(roll::next(nodes, live, state.remembered.rolling, target.gate), observed);
     }
-    let with_pools = cluster.nodes().zip(nodes);
+    let with_pools = target.nodes().zip(nodes);
     let created =
         with_pools.filter(|((_, pool), _)| observed.stateful_sets.contains_key(&pool.full_name));
     let mut nodes: Vec<Node> = created.map(|(_, node)| node.clone()).collect();
@@ -63,16 +60,16 @@ fn next(
             pod.outdated = None;
         }
     }
-    roll::recover(&nodes, live, cluster.gate).unwrap_or(RollAction::Done)
+    roll::recover(&nodes, live, target.gate).unwrap_or(RollAction::Done)
 }
 
 /// Nothing holds a rollback, so it skips healthy nodes that the failed rollout never changed.
-fn limit_rollback(cluster: &Target, state: &ClusterState, nodes: &[Node]) -> Vec<Node> {
+fn limit_rollback(target: &Target, state: &ClusterState, nodes: &[Node]) -> Vec<Node> {
     let mut nodes = nodes.to_vec();
-    if cluster.gate != RolloutGate::Rollback || revocation::is_due(cluster, &state.observed) {
+    if target.gate != RolloutGate::Rollback || revocation::is_due(target, &state.observed) {
         return nodes;
     }
-    for node in nodes.iter_mut().filter(|it| !cluster.exposed.contains(&it.id)) {
+    for node in nodes.iter_mut().filter(|it| !target.exposed.contains(&it.id)) {
         let is_in_sync = state.live.as_ref().is_some_and(|live| !roll::is_lagging(node, live));
         if let Some(pod) = node.pod.as_mut().filter(|it| is_in_sync && it.phase == PodState::Ready)
         {
@@ -84,19 +81,19 @@ fn limit_rollback(cluster: &Target, state: &ClusterState, nodes: &[Node]) -> Vec
 
 /// Proposes the next action of the rolling update, and returns that action.
 pub(crate) fn propose(
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     nodes: &[Node],
     unsettled: &BTreeSet<String>,
 ) -> (Proposal, RollAction) {
-    let mut next = next(cluster, state, &limit_rollback(cluster, state, nodes), unsettled);
-    let mut operation = match cluster.gate {
+    let mut next = next(target, state, &limit_rollback(target, state, nodes), unsettled);
+    let mut operation = match target.gate {
         RolloutGate::Rollback => Operation::Rollback,
-        _ if revocation::is_due(cluster, &state.observed) => Operation::SecurityRoll,
+        _ if revocation::is_due(target, &state.observed) => Operation::SecurityRoll,
         _ => Operation::Roll,
     };
     if matches!(next, RollAction::Wait(_) | RollAction::Pause(_))
-        && let Some(restart) = repair::next(cluster, state, nodes)
+        && let Some(restart) = repair::next(target, state, nodes)
     {
         (next, operation) = (dns::hold(restart, &state.observed), operation.min(Operation::Repair));
     }
@@ -105,11 +102,11 @@ pub(crate) fn propose(
             operation = operation.min(Operation::Repair);
         }
         // The status reports these errors as `Stalled`, which a waiting roll would hide.
-        Some(node) if would_break(cluster, state, node, operation) => next = RollAction::Done,
+        Some(node) if would_break(target, state, node, operation) => next = RollAction::Done,
         _ => {}
     }
     if operation == Operation::Roll || matches!(next, RollAction::Elect(_)) {
-        next = dns::hold_for_clients(next, cluster, &state.observed);
+        next = dns::hold_for_clients(next, target, &state.observed);
     }
     // The election completes the last restart, so nothing holds it.
     if let RollAction::Elect(partitions) = &next {
@@ -118,8 +115,8 @@ pub(crate) fn propose(
     }
     let rack = restarted(nodes, &next)
         .filter(|_| unsettled.is_empty())
-        .and_then(|node| rack_roll::widen(cluster, state, nodes, node))
-        .filter(|rack| !rack.iter().any(|it| would_break(cluster, state, it, operation)));
+        .and_then(|node| rack_roll::widen(target, state, nodes, node))
+        .filter(|rack| !rack.iter().any(|it| would_break(target, state, it, operation)));
     let mut restarts = vec![next.clone()];
     if let Some((rack, live)) = rack.zip(state.live.as_ref()) {
         restarts = rack.iter().map(|it| roll::restart(it, roll::exposed(it.id, live))).collect();
@@ -127,21 +124,21 @@ pub(crate) fn propose(
     }
     let steps = restarts.into_iter().filter_map(step).collect();
     let actions = actions(nodes);
-    let soaks = matches!(cluster.gate, RolloutGate::Canary(_)) && actions.is_empty();
+    let soaks = matches!(target.gate, RolloutGate::Canary(_)) && actions.is_empty();
     // A failed rollout waits for the user, which must not block drains.
-    let waits = matches!(next, RollAction::Wait(_)) && cluster.gate != RolloutGate::Closed;
+    let waits = matches!(next, RollAction::Wait(_)) && target.gate != RolloutGate::Closed;
     // A broken broker may never catch up, and draining it is the remedy.
     let awaits_drain = state.live.as_ref().is_some_and(|live| {
-        nodes.iter().any(|node| cluster.is_cordoned(node.id) && roll::is_lagging(node, live))
+        nodes.iter().any(|node| target.is_cordoned(node.id) && roll::is_lagging(node, live))
     });
     let in_progress = (soaks || waits) && !awaits_drain;
     (Proposal { operation, steps, in_progress, actions }, next)
 }
 
-fn would_break(cluster: &Target, state: &ClusterState, node: &Node, operation: Operation) -> bool {
-    lacks_certificate(cluster, state, node.id)
-        || is_template_rejected(cluster, state, node.id)
-        || operation == Operation::Roll && gets_bad_address(cluster, state, node.id)
+fn would_break(target: &Target, state: &ClusterState, node: &Node, operation: Operation) -> bool {
+    lacks_certificate(target, state, node.id)
+        || is_template_rejected(target, state, node.id)
+        || operation == Operation::Roll && gets_bad_address(target, state, node.id)
 }
 
 fn step(action: RollAction) -> Option<PlanStep> {
@@ -189,42 +186,42 @@ mod tests {
 
     #[test]
     fn roll_yields_to_drain_of_lagging_broker() {
-        let mut cluster = three_node_cluster();
+        let mut target = three_node_cluster();
         let mut live = healthy();
         live.partitions[0].isr = vec![0, 1];
-        let observed = running(&cluster);
-        let nodes = nodes(&cluster, &observed);
+        let observed = running(&target);
+        let nodes = nodes(&target, &observed);
         let state = ClusterState {
             observed,
             live: Some(live),
             remembered: Remembered { rolling: true, ..Default::default() },
             ..Default::default()
         };
-        assert!(propose(&cluster, &state, &nodes, &BTreeSet::new()).0.in_progress);
-        cluster.drained.insert(2);
-        assert!(!propose(&cluster, &state, &nodes, &BTreeSet::new()).0.in_progress);
+        assert!(propose(&target, &state, &nodes, &BTreeSet::new()).0.in_progress);
+        target.drained.insert(2);
+        assert!(!propose(&target, &state, &nodes, &BTreeSet::new()).0.in_progress);
     }
 
     #[test]
     fn rollback_restarts_only_nodes_that_the_rollout_changed() {
         for exposed in [None, Some(0), Some(1), Some(2)] {
-            let mut cluster = Target { gate: RolloutGate::Rollback, ..three_node_cluster() };
-            cluster.exposed.extend(exposed);
-            let observed = before_roll(&cluster, &cluster);
-            let nodes = nodes(&cluster, &observed);
+            let mut target = Target { gate: RolloutGate::Rollback, ..three_node_cluster() };
+            target.exposed.extend(exposed);
+            let observed = before_roll(&target, &target);
+            let nodes = nodes(&target, &observed);
             let state = ClusterState { observed, live: Some(healthy()), ..ClusterState::default() };
-            let (_, next) = propose(&cluster, &state, &nodes, &BTreeSet::new());
+            let (_, next) = propose(&target, &state, &nodes, &BTreeSet::new());
             assert_eq!(restarted(&nodes, &next).map(|it| it.id), exposed);
         }
     }
 
     #[test]
     fn failed_rollout_restarts_nothing_and_is_not_in_progress() {
-        let cluster = Target { gate: RolloutGate::Closed, ..three_node_cluster() };
-        let observed = before_roll(&cluster, &cluster);
-        let nodes = nodes(&cluster, &observed);
+        let target = Target { gate: RolloutGate::Closed, ..three_node_cluster() };
+        let observed = before_roll(&target, &target);
+        let nodes = nodes(&target, &observed);
         let state = ClusterState { observed, live: Some(healthy()), ..ClusterState::default() };
-        let (proposal, _) = propose(&cluster, &state, &nodes, &BTreeSet::new());
+        let (proposal, _) = propose(&target, &state, &nodes, &BTreeSet::new());
         assert!(proposal.is_pending() && proposal.steps.is_empty() && !proposal.in_progress);
     }
 }

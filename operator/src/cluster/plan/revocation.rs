@@ -20,16 +20,16 @@ const AUTHENTICATION: [&str; 5] =
 
 /// Whether a pod still admits clients that its replacement would reject.
 #[must_use]
-pub(crate) fn is_due(cluster: &Target, observed: &Observed) -> bool {
-    cluster.pools.iter().any(|pool| {
+pub(crate) fn is_due(target: &Target, observed: &Observed) -> bool {
+    target.pools.iter().any(|pool| {
         let set = observed.stateful_sets.get(&pool.full_name).and_then(|it| it.spec.as_ref());
         set.is_some_and(|it| restricts_pods(&it.template, pool, observed))
     })
 }
 
-/// Like [`is_due`], but also before the StatefulSets have the templates of `cluster`.
-pub(super) fn is_requested(cluster: &Target, observed: &Observed) -> bool {
-    cluster.pools.iter().any(|pool| restricts_pods(&template(cluster, pool), pool, observed))
+/// Like [`is_due`], but also before the StatefulSets have the templates of `target`.
+pub(super) fn is_requested(target: &Target, observed: &Observed) -> bool {
+    target.pools.iter().any(|pool| restricts_pods(&template(target, pool), pool, observed))
 }
 
 fn restricts_pods(template: &PodTemplateSpec, pool: &Pool, observed: &Observed) -> bool {

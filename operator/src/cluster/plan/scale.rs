@@ -14,8 +14,8 @@ const TOPICS_NAMED: usize = 5;
 
 /// Returns the brokers pending removal.
 #[must_use]
-pub(crate) fn leaving(cluster: &Target, observed: &Observed) -> BTreeSet<i32> {
-    let brokers = cluster.pools.iter().filter(|pool| pool.broker);
+pub(crate) fn leaving(target: &Target, observed: &Observed) -> BTreeSet<i32> {
+    let brokers = target.pools.iter().filter(|pool| pool.broker);
     brokers.flat_map(|pool| surplus(pool, observed)).collect()
 }
 
@@ -29,13 +29,13 @@ pub(crate) fn surplus(pool: &Pool, observed: &Observed) -> Range<i32> {
 /// Defers new pools and nodes whose IDs are still in use, since the controllers would confuse the
 /// two brokers. Returns a status message.
 pub(crate) fn wait_for_ids(
-    cluster: &mut Target,
+    target: &mut Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Option<String> {
     let mut reasons = Vec::new();
-    let all = cluster.pools.clone();
-    cluster.pools.retain_mut(|new| {
+    let all = target.pools.clone();
+    target.pools.retain_mut(|new| {
         let Some((id, pool)) = find_node_id_conflict(new, &all, observed, live) else {
             return true;
         };
@@ -46,7 +46,7 @@ pub(crate) fn wait_for_ids(
         new.replicas = id - new.first_node_id;
         observed.has_nodes(new)
     });
-    cluster.voters = &cluster.voters & &cluster.controller_ids();
+    target.voters = &target.voters & &target.controller_ids();
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
 
@@ -83,12 +83,12 @@ fn find_node_id_conflict<'a>(
 /// Blocks the scale-down of pools whose surplus brokers may hold replicas. Returns a status
 /// message.
 pub(crate) fn hold(
-    cluster: &mut Target,
+    target: &mut Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Option<String> {
     let mut reasons = Vec::new();
-    for pool in cluster.spec.pools.iter_mut().filter(|pool| pool.broker) {
+    for pool in target.spec.pools.iter_mut().filter(|pool| pool.broker) {
         let surplus = surplus(pool, observed);
         if surplus.is_empty() {
             continue;
@@ -102,7 +102,7 @@ pub(crate) fn hold(
             let ids: Vec<String> = leaving.iter().map(i32::to_string).collect();
             keep(pool, observed);
             // A drain reports its own progress.
-            if live.is_some() && leaving.is_subset(&cluster.spec.drained) {
+            if live.is_some() && leaving.is_subset(&target.spec.drained) {
                 continue;
             }
             reasons.push(format!(
@@ -123,11 +123,11 @@ pub(crate) fn keep(pool: &mut Pool, observed: &Observed) {
 /// Returns the brokers to unregister: fenced, not in the spec, and without pod or replicas.
 #[must_use]
 pub(crate) fn to_unregister(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Vec<i32> {
-    let desired: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
+    let desired: BTreeSet<i32> = target.nodes().map(|(id, _)| id).collect();
     let removed = |live: &KafkaState| {
         let fenced = live.brokers.iter().filter(|(_, broker)| broker.fenced).map(|(id, _)| *id);
         let removed = fenced.filter(|id| {

@@ -20,46 +20,46 @@ pub(crate) struct ScalingProgress {
 }
 
 /// Retains the surplus nodes that are still needed, and sets the leaving brokers and the voters.
-pub(crate) fn adjust(cluster: &mut Target, state: &ClusterState) -> ScalingProgress {
+pub(crate) fn adjust(target: &mut Target, state: &ClusterState) -> ScalingProgress {
     let (observed, live) = (&state.observed, state.live.as_ref());
     // Exclude pools that are waiting for node IDs first: they have no nodes to retain.
-    let mut waits = Vec::from_iter(scale::wait_for_ids(cluster, observed, live));
-    cluster.scaling.auto_join = auto_join::is_enabled(cluster, observed);
-    let surplus = cluster.pools.iter().flat_map(|pool| scale::surplus(pool, observed));
-    cluster.scaling.surplus = surplus.collect();
-    let staying = cluster.brokers();
-    let blocked = infeasible(cluster).map(|why| (Reason::ScaleDownImpossible, why));
-    let awaited = awaited_node(cluster, state);
+    let mut waits = Vec::from_iter(scale::wait_for_ids(target, observed, live));
+    target.scaling.auto_join = auto_join::is_enabled(target, observed);
+    let surplus = target.pools.iter().flat_map(|pool| scale::surplus(pool, observed));
+    target.scaling.surplus = surplus.collect();
+    let staying = target.brokers();
+    let blocked = infeasible(target).map(|why| (Reason::ScaleDownImpossible, why));
+    let awaited = awaited_node(target, state);
     waits.extend(awaited.map(|id| format!("the scale-down is waiting for new node {id} to join")));
     let may_start = blocked.is_none() && awaited.is_none();
     if may_start {
-        cluster.leaving = scale::leaving(cluster, observed);
+        target.leaving = scale::leaving(target, observed);
         // Brokers retained for their replicas do not also wait for the cordon.
-        waits.extend(scale::hold(cluster, observed, live));
-        waits.extend(cordon::hold(cluster, observed, live));
+        waits.extend(scale::hold(target, observed, live));
+        waits.extend(cordon::hold(target, observed, live));
     }
-    if !may_start || !maintenance::allows(cluster, state, ActionType::RemoveNodes) {
-        for pool in &mut cluster.pools {
+    if !may_start || !maintenance::allows(target, state, ActionType::RemoveNodes) {
+        for pool in &mut target.pools {
             scale::keep(pool, observed);
         }
     }
-    voters::hold(cluster, observed, live);
-    if cluster.brokers() > staying {
+    voters::hold(target, observed, live);
+    if target.brokers() > staying {
         // Counting old and new brokers together would raise replication factors for a while.
         let before = nominal_brokers(observed).unwrap_or(i32::MAX);
-        cluster.scaling.nominal_brokers = Some(before.clamp(staying, cluster.brokers()));
+        target.scaling.nominal_brokers = Some(before.clamp(staying, target.brokers()));
     }
     if waits.is_empty() {
-        waits.extend(removal::progress(cluster, state));
+        waits.extend(removal::progress(target, state));
     }
     ScalingProgress { waits, blocked }
 }
 
 /// Explains why the surplus nodes cannot leave: their replacements cannot be created.
-fn infeasible(cluster: &Target) -> Option<String> {
-    let counts = [("controller", cluster.controllers()), ("broker", cluster.brokers())];
+fn infeasible(target: &Target) -> Option<String> {
+    let counts = [("controller", target.controllers()), ("broker", target.brokers())];
     let (role, _) = counts.into_iter().find(|(_, count)| *count == 0)?;
-    (!cluster.scaling.surplus.is_empty()).then(|| {
+    (!target.scaling.surplus.is_empty()).then(|| {
         format!(
             "no {role} would remain, so no node is removed: give the new pool an unused name and \
              node IDs, or restore the old pool"
@@ -69,13 +69,13 @@ fn infeasible(cluster: &Target) -> Option<String> {
 
 /// Returns a new node that must join before a scale-down starts, since it may have to take over
 /// replicas or a vote.
-fn awaited_node(cluster: &Target, state: &ClusterState) -> Option<i32> {
+fn awaited_node(target: &Target, state: &ClusterState) -> Option<i32> {
     let observed = &state.observed;
     let live = state.live.as_ref().filter(|live| live.quorum.leader.is_some())?;
     let is_member =
         |id: i32| live.brokers.contains_key(&id) || live.quorum.voters.contains_key(&id);
     let surplus = || {
-        let pools = cluster.pools.iter();
+        let pools = target.pools.iter();
         pools.flat_map(|pool| scale::surplus(pool, observed).map(move |id| (id, pool)))
     };
     let mut claims = surplus().filter_map(|(id, pool)| observed.claims.get(&pool.claim(id)));
@@ -84,7 +84,7 @@ fn awaited_node(cluster: &Target, state: &ClusterState) -> Option<i32> {
     }
     let loses_broker = surplus().any(|(id, _)| live.brokers.contains_key(&id));
     let loses_voter = surplus().any(|(id, _)| live.quorum.voters.contains_key(&id));
-    let mut missing = cluster.nodes().filter(|(id, _)| !is_member(*id));
+    let mut missing = target.nodes().filter(|(id, _)| !is_member(*id));
     let awaited = missing.find(|(id, pool)| {
         loses_broker && pool.broker
             || loses_voter && pool.controller && !live.quorum.is_current(*id)

@@ -43,11 +43,11 @@ impl MigrationState {
 /// Returns the state of the migration.
 #[must_use]
 pub(crate) fn progress(
-    cluster: &Spec,
+    spec: &Spec,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> MigrationState {
-    let stage = stage(cluster, observed, live);
+    let stage = stage(spec, observed, live);
     let current = observed.pods.values().filter_map(|pod| pod.annotations().get(CONFIG));
     let current: Vec<TlsStage> = current.map(|config| stage_of(config)).collect();
     let uses_tls = match (current.iter().min(), current.iter().max()) {
@@ -61,14 +61,13 @@ pub(crate) fn progress(
 
 /// Returns the currently desired stage.
 #[must_use]
-pub(crate) fn stage(cluster: &Spec, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
+pub(crate) fn stage(spec: &Spec, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
     // A restore needs the authorizer, which plaintext nodes do not have.
-    let needs_tls = cluster.has_tls() || cluster.has_restore_source();
-    let is_plaintext =
-        !needs_tls && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
+    let needs_tls = spec.has_tls() || spec.has_restore_source();
+    let is_plaintext = !needs_tls && (spec.plaintext_nodes || !may_have_tls(spec, observed, live));
     let desired = if is_plaintext { TlsStage::Plaintext } else { TlsStage::TlsOnly };
-    let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
-    if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
+    let before = spec.pools.iter().filter_map(|pool| observed.replicas(pool));
+    if spec.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
         // A node without peers needs only one restart.
         return desired;
     }
@@ -92,8 +91,8 @@ fn has_just_reached(stage: TlsStage, observed: &Observed) -> bool {
 }
 
 /// Whether the image is known to support TLS.
-fn may_have_tls(cluster: &Spec, observed: &Observed, live: Option<&KafkaState>) -> bool {
-    let runs_image = |image: Option<&String>| image == Some(&cluster.image);
+fn may_have_tls(spec: &Spec, observed: &Observed, live: Option<&KafkaState>) -> bool {
+    let runs_image = |image: Option<&String>| image == Some(&spec.image);
     let has_started = |(image, stage): (Option<&String>, TlsStage)| {
         // Nodes that connect with TLS could not reach a plaintext-only node.
         stage > TlsStage::AcceptsTls || stage == TlsStage::AcceptsTls && runs_image(image)
@@ -106,14 +105,14 @@ fn may_have_tls(cluster: &Spec, observed: &Observed, live: Option<&KafkaState>) 
     {
         return live.is_some_and(|live| !live.lacks_tls);
     }
-    image::tag_supports_tls(&cluster.image)
+    image::tag_supports_tls(&spec.image)
 }
 
 /// Whether the cluster can keep running without certificates.
 #[must_use]
-pub(crate) fn can_run_without_certificates(cluster: &Spec, observed: &Observed) -> bool {
+pub(crate) fn can_run_without_certificates(spec: &Spec, observed: &Observed) -> bool {
     let stages: Vec<TlsStage> = stages(observed).collect();
-    !cluster.has_tls()
+    !spec.has_tls()
         && !stages.is_empty()
         && stages.iter().all(|stage| *stage == TlsStage::Plaintext)
 }
@@ -125,36 +124,36 @@ pub(crate) fn can_run_without_certificates(cluster: &Spec, observed: &Observed) 
 ///
 /// Fails if no listener would remain.
 pub(crate) fn exclude_conflicting(
-    cluster: &mut Target,
+    target: &mut Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Result<Option<Conflict>, Conflict> {
     let runs_image =
-        |pod: &Pod| pod.spec.as_ref().and_then(image::from_pod_spec) == Some(&cluster.image);
-    let keeps_image = cluster.image_given && observed.pods.values().all(runs_image);
+        |pod: &Pod| pod.spec.as_ref().and_then(image::from_pod_spec) == Some(&target.image);
+    let keeps_image = target.image_given && observed.pods.values().all(runs_image);
     let lacks_tls = live.is_some_and(|live| live.lacks_tls);
-    if cluster.stage == TlsStage::Plaintext || !keeps_image || !lacks_tls {
+    if target.stage == TlsStage::Plaintext || !keeps_image || !lacks_tls {
         return Ok(None);
     }
-    let conflict = Conflict::OldImage { image: cluster.image.clone() };
-    if cluster.listeners.iter().all(Listener::has_tls) {
+    let conflict = Conflict::OldImage { image: target.image.clone() };
+    if target.listeners.iter().all(Listener::has_tls) {
         return Err(conflict);
     }
-    cluster.listeners.retain(|listener| !listener.has_tls());
-    cluster.stage = TlsStage::Plaintext;
+    target.listeners.retain(|listener| !listener.has_tls());
+    target.stage = TlsStage::Plaintext;
     Ok(Some(conflict))
 }
 
 /// Returns a note that inter-node traffic is plaintext, unless a migration is due. Certificate
 /// failures are reported as a [`Conflict`] instead.
 #[must_use]
-pub(crate) fn status_note(cluster: &Target, cluster_state: &ClusterState) -> Option<String> {
+pub(crate) fn status_note(target: &Target, cluster_state: &ClusterState) -> Option<String> {
     let is_plaintext =
         pod_stages(&cluster_state.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
-    if !is_plaintext || cluster.stage != TlsStage::Plaintext || cluster_state.lacks_certificates {
+    if !is_plaintext || target.stage != TlsStage::Plaintext || cluster_state.lacks_certificates {
         return None;
     }
-    let end = if cluster.plaintext_nodes {
+    let end = if target.plaintext_nodes {
         format!("the annotation {PLAINTEXT_NODES} is removed")
     } else if cluster_state.live.as_ref().is_some_and(|live| live.lacks_tls) {
         "the nodes run a newer image that supports TLS".to_owned()
@@ -277,7 +276,7 @@ pub(crate) mod tests {
     #[test]
     fn excludes_tls_listeners_for_image_without_tls() {
         let desired = |is_plaintext: bool, image: &str| {
-            let mut cluster = cluster(|raw| {
+            let mut target = cluster(|raw| {
                 raw.spec.image = Some(image.to_owned());
                 if !is_plaintext {
                     raw.spec.listeners.clear();
@@ -285,8 +284,8 @@ pub(crate) mod tests {
                 let secure = json!({"name": "secure", "port": 9093, "tls": true});
                 raw.spec.listeners.push(serde_json::from_value(secure).unwrap());
             });
-            cluster.stage = TlsStage::AcceptsTls;
-            cluster
+            target.stage = TlsStage::AcceptsTls;
+            target
         };
         let observed = running(&cluster(|_| {}));
         let (old, new) = (KafkaState { lacks_tls: true, ..healthy() }, healthy());
@@ -299,9 +298,9 @@ pub(crate) mod tests {
             exclude_conflicting(&mut desired(false, image), &observed, Some(&old)),
             Err(why)
         );
-        let proceeds = |mut cluster: Target, live: &KafkaState| {
-            exclude_conflicting(&mut cluster, &observed, Some(live)) == Ok(None)
-                && cluster.stage == TlsStage::AcceptsTls
+        let proceeds = |mut target: Target, live: &KafkaState| {
+            exclude_conflicting(&mut target, &observed, Some(live)) == Ok(None)
+                && target.stage == TlsStage::AcceptsTls
         };
         assert!(proceeds(desired(true, image), &new));
         assert!(
@@ -326,9 +325,9 @@ pub(crate) mod tests {
         }
     }
 
-    /// The Kubernetes state of a running `cluster`, including the pods' config annotations.
-    pub(crate) fn rolled(cluster: &Target) -> Observed {
-        let mut observed = running(cluster);
+    /// The Kubernetes state of a running `target`, including the pods' config annotations.
+    pub(crate) fn rolled(target: &Target) -> Observed {
+        let mut observed = running(target);
         let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
         for pod in observed.pods.values_mut() {
             pod.annotations_mut().insert(CONFIG.to_owned(), config.clone());
@@ -361,7 +360,7 @@ pub(crate) mod tests {
         let of =
             |image: &str| draft(&three_node_cluster().spec.with(|it| it.image = image.to_owned()));
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
-        let new = |cluster: &Target| stage(cluster, &Observed::default(), None);
+        let new = |target: &Target| stage(target, &Observed::default(), None);
         assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
         let pinned = of(&format!("{}@sha256:0a", crate::BROKER_IMAGE));
         assert_eq!(new(&pinned), TlsStage::TlsOnly);
@@ -376,8 +375,8 @@ pub(crate) mod tests {
             "it may be an old image"
         );
         // The tag of a running image proves nothing, since it may have been overwritten.
-        for cluster in [&ours, &other] {
-            let stage_with = |live: Option<&KafkaState>| stage(cluster, &running(cluster), live);
+        for target in [&ours, &other] {
+            let stage_with = |live: Option<&KafkaState>| stage(target, &running(target), live);
             let old = KafkaState { lacks_tls: true, ..healthy() };
             assert_eq!(
                 (stage_with(None), stage_with(Some(&old))),

@@ -93,12 +93,12 @@ fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> KubeAction 
 ///
 /// Fails if a pool with volumes was renumbered or got other roles.
 pub(crate) fn abandoned(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
 ) -> Result<(Vec<KubeAction>, Option<Conflict>), Conflict> {
     let (mut steps, mut conflict) = (Vec::new(), None);
     for (uid, name) in &observed.sets {
-        let pool = cluster.pools.iter().find(|pool| pool.full_name == *name);
+        let pool = target.pools.iter().find(|pool| pool.full_name == *name);
         if pool.is_some_and(|pool| has_same_first_id(pool, observed) && keeps_roles(pool, observed))
         {
             continue;

@@ -43,16 +43,16 @@ pub(crate) enum VoterChange {
 
 /// Chooses the voters, and retains surplus controllers while they vote. Keeps the initial
 /// controllers until the quorum forms.
-pub(crate) fn hold(cluster: &mut Target, observed: &Observed, live: Option<&KafkaState>) {
-    if !cluster.quorum_formed {
-        return pin(cluster, observed);
+pub(crate) fn hold(target: &mut Target, observed: &Observed, live: Option<&KafkaState>) {
+    if !target.quorum_formed {
+        return pin(target, observed);
     }
     let voters = live.filter(|live| live.quorum.leader.is_some()).map(|live| &live.quorum.voters);
     if let Some(voters) = voters {
-        cluster.known_voters = voters.keys().copied().collect();
+        target.known_voters = voters.keys().copied().collect();
     }
-    cluster.voters = choice::choose(cluster, observed, live);
-    for pool in cluster.spec.pools.iter_mut().filter(|pool| pool.controller) {
+    target.voters = choice::choose(target, observed, live);
+    for pool in target.spec.pools.iter_mut().filter(|pool| pool.controller) {
         // If the voter set is unknown, treat every controller as a voter.
         let last = scale::surplus(pool, observed)
             .rfind(|id| voters.is_none_or(|voters| voters.contains_key(id)));
@@ -62,21 +62,21 @@ pub(crate) fn hold(cluster: &mut Target, observed: &Observed, live: Option<&Kafk
 
 /// Fixes the voters until the quorum forms, because each controller persists the initial ones.
 /// Without a ConfigMap that lists them, they are chosen among the nodes that have PVCs too.
-fn pin(cluster: &mut Target, observed: &Observed) {
+fn pin(target: &mut Target, observed: &Observed) {
     let maps = observed.objects.iter().filter(|((kind, _), _)| kind == "ConfigMap");
     let pods: BTreeSet<&str> = maps.flat_map(|(_, map)| voters_of(map)).collect();
-    let pools = cluster.spec.pools.iter_mut().filter(|pool| pool.controller);
+    let pools = target.spec.pools.iter_mut().filter(|pool| pool.controller);
     if pods.is_empty() {
         pools.for_each(|pool| scale::keep(pool, observed));
-        cluster.voters = choice::choose(cluster, observed, None);
+        target.voters = choice::choose(target, observed, None);
         return;
     }
-    cluster.voters.clear();
+    target.voters.clear();
     for pool in pools {
         let ids: BTreeSet<i32> = pods.iter().filter_map(|pod| pool.node_id(pod)).collect();
         let listed = ids.last().map_or(0, |id| (id + 1 - pool.first_node_id).max(0));
-        pool.replicas = if cluster.scaling.auto_join { listed } else { listed.max(pool.replicas) };
-        cluster.voters.extend(ids);
+        pool.replicas = if target.scaling.auto_join { listed } else { listed.max(pool.replicas) };
+        target.voters.extend(ids);
     }
 }
 
@@ -84,13 +84,12 @@ fn pin(cluster: &mut Target, observed: &Observed) {
 /// voters, which cannot be removed without a leader. Skipped if the cluster had a leader before,
 /// since that is an outage.
 #[must_use]
-pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
-    let surplus = cluster
-        .nodes()
-        .filter(|(id, pool)| pool.controller && cluster.scaling.surplus.contains(id));
+pub(crate) fn explain(mut health: Health, target: &Target, live: Option<&KafkaState>) -> Health {
+    let surplus =
+        target.nodes().filter(|(id, pool)| pool.controller && target.scaling.surplus.contains(id));
     let surplus: Vec<String> = surplus.map(|(id, _)| id.to_string()).collect();
     let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
-    let never_had_leader = !has_leader && cluster.known_voters.is_empty();
+    let never_had_leader = !has_leader && target.known_voters.is_empty();
     if health.stalled.is_some() && never_had_leader && !surplus.is_empty() {
         let _ = write!(
             health.message,
@@ -106,19 +105,19 @@ pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaS
 
 /// Whether any voter is not in the spec. Uses the last status if the brokers do not respond.
 #[must_use]
-pub(crate) fn has_surplus(cluster: &Target, live: Option<&KafkaState>) -> bool {
-    if !cluster.quorum_formed {
+pub(crate) fn has_surplus(target: &Target, live: Option<&KafkaState>) -> bool {
+    if !target.quorum_formed {
         return false;
     }
     match live.map(|live| &live.quorum.voters).filter(|voters| !voters.is_empty()) {
-        Some(voters) => voters.keys().any(|id| !cluster.voters.contains(id)),
-        None => !cluster.known_voters.is_subset(&cluster.voters),
+        Some(voters) => voters.keys().any(|id| !target.voters.contains(id)),
+        None => !target.known_voters.is_subset(&target.voters),
     }
 }
 
 /// Proposes `change` and reports it in `next`, unless a rolling update has something to report.
 pub(crate) fn propose(
-    cluster: &Target,
+    target: &Target,
     live: Option<&KafkaState>,
     change: VoterChange,
     next: &mut RollAction,
@@ -129,12 +128,12 @@ pub(crate) fn propose(
     });
     let operation = if is_repair { Operation::RestoreQuorum } else { Operation::ChangeVoters };
     let mut proposal = Proposal::idle(operation);
-    let (current, scaling) = (&cluster.known_voters, &cluster.scaling);
-    let is_due = *current != cluster.voters || !current.is_disjoint(&scaling.surplus);
+    let (current, scaling) = (&target.known_voters, &target.scaling);
+    let is_due = *current != target.voters || !current.is_disjoint(&scaling.surplus);
     if is_due && !current.is_empty() && !scaling.auto_join {
         // The choice depends on health and racks, so any controller may be involved.
         let reason = format!("{} of these controllers will vote", scaling.quorum_size);
-        proposal.actions.push(action(ActionType::ChangeVoters, reason, cluster.controller_ids()));
+        proposal.actions.push(action(ActionType::ChangeVoters, reason, target.controller_ids()));
     }
     let (request, message) = match change {
         VoterChange::Nothing => return proposal,
@@ -157,17 +156,17 @@ pub(crate) fn propose(
 
 /// Picks the next change. A majority of the resulting voters is always healthy.
 #[must_use]
-pub(crate) fn next(cluster: &Target, nodes: &[Node], live: Option<&KafkaState>) -> VoterChange {
-    let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
+pub(crate) fn next(target: &Target, nodes: &[Node], live: Option<&KafkaState>) -> VoterChange {
+    let Some(live) = live.filter(|live| target.quorum_formed && live.quorum.leader.is_some())
     else {
         return VoterChange::Nothing;
     };
-    let planner = Planner { cluster, nodes, live };
-    if !cluster.scaling.auto_join {
+    let planner = Planner { target, nodes, live };
+    if !target.scaling.auto_join {
         if let Some(id) = replaced_voter(&live.quorum) {
             return planner.remove(id);
         }
-        if live.quorum.voters.len() <= cluster.voters.len() {
+        if live.quorum.voters.len() <= target.voters.len() {
             return planner.addition();
         }
     }
@@ -186,7 +185,7 @@ fn replaced_voter(quorum: &Quorum) -> Option<i32> {
 }
 
 struct Planner<'a> {
-    cluster: &'a Target,
+    target: &'a Target,
     nodes: &'a [Node],
     live: &'a KafkaState,
 }
@@ -194,8 +193,8 @@ struct Planner<'a> {
 impl Planner<'_> {
     /// Starts a change only if all desired voters are healthy, so that it can be completed.
     fn addition(&self) -> VoterChange {
-        let (desired, quorum) = (&self.cluster.voters, &self.live.quorum);
-        let missing = self.cluster.nodes();
+        let (desired, quorum) = (&self.target.voters, &self.live.quorum);
+        let missing = self.target.nodes();
         let missing =
             missing.filter(|(id, _)| desired.contains(id) && !quorum.voters.contains_key(id));
         let Some((id, pool)) = missing.min_by_key(|(id, _)| !self.is_healthy(*id)) else {
@@ -211,13 +210,13 @@ impl Planner<'_> {
             let message = "at least half of the voters are lagging";
             return VoterChange::Wait(format!("controller {id} cannot be added yet: {message}"));
         }
-        let host = headless_service::host(self.cluster, &pool.pod(id));
+        let host = headless_service::host(self.target, &pool.pod(id));
         VoterChange::Add { id, directory: self.directory(id), host }
     }
 
     /// Removes unhealthy voters first and the active controller last.
     fn removal(&self) -> VoterChange {
-        let (desired, quorum) = (&self.cluster.voters, &self.live.quorum);
+        let (desired, quorum) = (&self.target.voters, &self.live.quorum);
         let surplus: Vec<i32> =
             quorum.voters.keys().copied().filter(|id| !desired.contains(id)).collect();
         let rank = |id: &i32| (quorum.leader == Some(*id), self.is_healthy(*id), Reverse(*id));
@@ -258,7 +257,7 @@ impl Planner<'_> {
                 Some(PodState::Ready | PodState::Starting | PodState::Delayed)
             ) && !self.live.quorum.is_current(*id)
                 && self.nodes.iter().any(|node| node.id == *id && node.broker)
-                && !self.cluster.scaling.surplus.contains(id)
+                && !self.target.scaling.surplus.contains(id)
         })
     }
 

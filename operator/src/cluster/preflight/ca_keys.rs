@@ -22,22 +22,21 @@ const LOG_BYTES_MAX: i64 = 2 << 20;
 
 /// Creates the CA Secret from the output of a successful check, if the cluster is restored with a
 /// key. The inner error needs user action.
-pub(super) async fn restore(client: &Client, cluster: &Spec) -> kube::Result<Result<(), String>> {
-    let source = cluster.bucket.as_ref().and_then(|settings| settings.source.as_ref());
+pub(super) async fn restore(client: &Client, spec: &Spec) -> kube::Result<Result<(), String>> {
+    let source = spec.bucket.as_ref().and_then(|settings| settings.source.as_ref());
     let Some(name) = source.and_then(|it| it.encryption_key_secret_name.as_ref()) else {
         return Ok(Ok(()));
     };
-    let secret = Api::<Secret>::namespaced(client.clone(), &cluster.namespace).get(name).await?;
+    let secret = Api::<Secret>::namespaced(client.clone(), &spec.namespace).get(name).await?;
     let key = secret.data.and_then(|mut data| data.remove(KEY_ENTRY)).unwrap_or_default();
     let parameters = LogParams {
         container: Some(BROKER_CONTAINER.name.to_owned()),
         limit_bytes: Some(LOG_BYTES_MAX),
         ..LogParams::default()
     };
-    let (pods, pod) =
-        (Api::<Pod>::namespaced(client.clone(), &cluster.namespace), pod_name(cluster));
+    let (pods, pod) = (Api::<Pod>::namespaced(client.clone(), &spec.namespace), pod_name(spec));
     Ok(match decrypt(&pods.logs(&pod, &parameters).await?, &key.0) {
-        Ok(entries) => import_cas(client, cluster, &entries).await?.map_err(|it| it.to_string()),
+        Ok(entries) => import_cas(client, spec, &entries).await?.map_err(|it| it.to_string()),
         Err(cause) => Err(format!("cannot restore the CAs ({cause}): delete pod {pod} to retry")),
     })
 }

@@ -30,8 +30,8 @@ pub(super) enum CheckStep {
 }
 
 /// Compares the `objects` of a check, which end with the pod, with the observed ones.
-pub(super) fn next(cluster: &Spec, mut objects: Vec<Rendered>, observed: &Observed) -> CheckStep {
-    let conflict = |it: &Rendered| check_owner(cluster, &it.title(), observed.object(it)?).err();
+pub(super) fn next(spec: &Spec, mut objects: Vec<Rendered>, observed: &Observed) -> CheckStep {
+    let conflict = |it: &Rendered| check_owner(spec, &it.title(), observed.object(it)?).err();
     if let Some(conflict) = objects.iter().find_map(conflict) {
         return CheckStep::Conflict(Health::stalled(conflict.reason(), conflict.to_string()));
     }
@@ -57,8 +57,8 @@ pub(super) fn next(cluster: &Spec, mut objects: Vec<Rendered>, observed: &Observ
     })
 }
 
-pub(super) fn running(cluster: &Spec) -> Health {
-    let message = format!("pod {} is checking the bucket settings", pod_name(cluster));
+pub(super) fn running(spec: &Spec) -> Health {
+    let message = format!("pod {} is checking the bucket settings", pod_name(spec));
     Health::reconciling(Reason::CheckingBucket, message)
 }
 

@@ -39,7 +39,7 @@ const RUNNING_MAX: SignedDuration = SignedDuration::from_secs(300);
 /// Fails if an API request fails with a retriable error.
 pub(crate) async fn check(
     context: &Context,
-    raw: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Spec,
     history: &History,
     observed: &Observed,
@@ -47,7 +47,7 @@ pub(crate) async fn check(
     let previous = history.admitted(spec).map(|it| it.settings);
     let is_new = previous.as_ref().is_some_and(|it| it.image != spec.image);
     let ran_links = previous.is_some_and(|it| it.runs_links);
-    let feature = if is_new && may_have_extensions(context, raw, ran_links, observed).await {
+    let feature = if is_new && may_have_extensions(context, cluster, ran_links, observed).await {
         ImageFeature::Extensions
     } else if spec.image_given
         && spec.console().is_some()
@@ -55,11 +55,11 @@ pub(crate) async fn check(
     {
         ImageFeature::Console
     } else {
-        return discard(context, raw, spec, observed).await.map(|()| None);
+        return discard(context, cluster, spec, observed).await.map(|()| None);
     };
     // The pod is not watched.
-    context.cache.invalidate(&key_of(raw));
-    Box::pin(resolve(&context.client, raw, spec, observed, feature)).await
+    context.cache.invalidate(&key_of(cluster));
+    Box::pin(resolve(&context.client, cluster, spec, observed, feature)).await
 }
 
 /// Deletes the pod of the check, if there is one.
@@ -69,12 +69,12 @@ pub(crate) async fn check(
 /// Fails if an API request fails.
 pub(crate) async fn discard(
     context: &Context,
-    raw: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Spec,
     observed: &Observed,
 ) -> kube::Result<()> {
     if pod(spec, observed).is_some() {
-        context.cache.invalidate(&key_of(raw));
+        context.cache.invalidate(&key_of(cluster));
     }
     remove(&context.client, spec, observed, &api::<Pod>(), &pod_name(spec)).await
 }
@@ -82,11 +82,11 @@ pub(crate) async fn discard(
 /// The status lags behind a raise, so the brokers are asked too.
 async fn may_have_extensions(
     context: &Context,
-    raw: &KafkaCluster,
+    cluster: &KafkaCluster,
     ran_links: bool,
     observed: &Observed,
 ) -> bool {
-    let (key, known) = (key_of(raw), raw.status.as_ref().and_then(|it| it.extensions));
+    let (key, known) = (key_of(cluster), cluster.status.as_ref().and_then(|it| it.extensions));
     if known == Some(Extensions::Enabled) {
         return true;
     }
@@ -98,32 +98,32 @@ async fn may_have_extensions(
         return is_raised;
     }
     // The edit that changes the image may also withdraw a request that was just carried out.
-    may_be_raised_unseen(raw, observed) || formed_before(observed) && ran_links
+    may_be_raised_unseen(cluster, observed) || formed_before(observed) && ran_links
 }
 
 /// Whether a cluster that does not respond may have a level that its status does not show.
-pub(super) fn may_be_raised_unseen(raw: &KafkaCluster, observed: &Observed) -> bool {
+pub(super) fn may_be_raised_unseen(cluster: &KafkaCluster, observed: &Observed) -> bool {
     // `Disabled` counts too: it may follow a raise that never reached the status.
-    raw.spec.extensions.is_some()
-        && (raw.status.as_ref().is_some_and(|it| it.quorum_formed) || formed_before(observed))
+    cluster.spec.extensions.is_some()
+        && (cluster.status.as_ref().is_some_and(|it| it.quorum_formed) || formed_before(observed))
 }
 
 /// Advances the check of `spec.image`.
 pub(super) async fn resolve(
     client: &Client,
-    raw: &KafkaCluster,
+    cluster: &KafkaCluster,
     spec: &Spec,
     observed: &Observed,
     feature: ImageFeature,
 ) -> kube::Result<Option<UnverifiedImage>> {
-    if raw.annotations().get(SKIP) == Some(&spec.image) {
+    if cluster.annotations().get(SKIP) == Some(&spec.image) {
         return Ok(None);
     }
     let objects: Vec<_> = {
-        let cluster = Target::initial(spec);
+        let target = Target::initial(spec);
         // A new cluster has no ServiceAccount yet.
-        let absent = Some(account(&cluster)).filter(|it| observed.object(it).is_none());
-        absent.into_iter().chain(build(&cluster)).collect()
+        let absent = Some(account(&target)).filter(|it| observed.object(it).is_none());
+        absent.into_iter().chain(build(&target)).collect()
     };
     let mut cause = None;
     match decision::next(spec, objects, observed) {

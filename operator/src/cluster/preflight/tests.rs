@@ -275,11 +275,11 @@ fn brokers_mount_ca_keys_only_for_encrypted_backups() {
         (json!({"encryptionKeySecretName": "key", "enabled": false}), false),
         (json!({}), false),
     ] {
-        let cluster = cluster(|raw| {
+        let target = cluster(|raw| {
             with_bucket(raw);
             raw.spec.tiered_storage.as_mut().unwrap().backup = from_value(backup).unwrap();
         });
-        let template = json!(pod::template(&cluster, &cluster.pools[0])).to_string();
+        let template = json!(pod::template(&target, &target.pools[0])).to_string();
         assert_eq!(template.contains(CA_SECRET.1), is_mounted);
     }
 }

@@ -49,16 +49,16 @@ fn backs_off_while_unchanged() {
 
 #[test]
 fn idle_single_node_causes_no_work() {
-    let cluster = cluster(|_| {});
-    let observed = running(&cluster);
-    let nodes = nodes(&cluster, &observed);
+    let target = cluster(|_| {});
+    let observed = running(&target);
+    let nodes = nodes(&target, &observed);
     for live in [None, Some(healthy())] {
         let seen = StatusInputs { observed: &observed, nodes: &nodes, live: live.as_ref() };
-        let health = health(&cluster, &seen, &[], &RollAction::Done);
-        assert_eq!(requeue_interval(&cluster, &health), RESYNC_INTERVAL);
+        let health = health(&target, &seen, &[], &RollAction::Done);
+        assert_eq!(requeue_interval(&target, &health), RESYNC_INTERVAL);
     }
     assert_eq!(
-        requeue_interval(&cluster, &Health::stalled(Reason::Unschedulable, "no node is available")),
+        requeue_interval(&target, &Health::stalled(Reason::Unschedulable, "no node is available")),
         REQUEUE_STALLED
     );
 }

@@ -6,21 +6,18 @@ use super::{headless_service, http_apis, labels};
 use crate::cluster::target::Target;
 
 /// The bootstrap Service.
-pub(super) fn build(cluster: &Target) -> Service {
-    let ports = cluster.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
+pub(super) fn build(target: &Target) -> Service {
+    let ports = target.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
     Service {
         metadata: super::with_custom(
-            super::metadata(cluster, &cluster.bootstrap_service(), None),
-            cluster.services.bootstrap.as_ref(),
+            super::metadata(target, &target.bootstrap_service(), None),
+            target.services.bootstrap.as_ref(),
         ),
         spec: Some(ServiceSpec {
             type_: Some("ClusterIP".to_owned()),
-            selector: Some(labels::of_role(cluster, labels::BROKER)),
+            selector: Some(labels::of_role(target, labels::BROKER)),
             ports: Some(
-                ports
-                    .map(headless_service::port)
-                    .chain(http_apis::service_ports(cluster))
-                    .collect(),
+                ports.map(headless_service::port).chain(http_apis::service_ports(target)).collect(),
             ),
             ..ServiceSpec::default()
         }),

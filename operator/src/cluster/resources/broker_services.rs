@@ -14,7 +14,7 @@ use crate::cluster::target::Target;
 const NODE_PORTS: std::ops::RangeInclusive<i32> = 30_000..=32_767;
 
 /// Builds an endpoint's Service.
-pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Service {
+pub(super) fn build(target: &Target, endpoint: Endpoint<'_>) -> Service {
     let Endpoint { listener, broker } = endpoint;
     let listener_type = listener.effective_type();
     let mut port = headless_service::port((listener.name.clone(), listener.port));
@@ -27,7 +27,7 @@ pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Service {
     }
     let selector = match broker {
         Some((id, pool)) => BTreeMap::from([(POD_NAME.to_owned(), pool.pod(id))]),
-        None => labels::of_role(cluster, labels::BROKER),
+        None => labels::of_role(target, labels::BROKER),
     };
     // Source filtering needs the `Local` policy, which preserves client addresses.
     let is_limited = listener_type != ListenerType::Sni && !listener.network_policy.is_empty();
@@ -39,7 +39,7 @@ pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Service {
         ListenerType::Internal | ListenerType::Sni => "ClusterIP",
     };
     Service {
-        metadata: endpoint.metadata(cluster),
+        metadata: endpoint.metadata(target),
         spec: Some(ServiceSpec {
             type_: Some(type_.to_owned()),
             selector: Some(selector),

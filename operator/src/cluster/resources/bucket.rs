@@ -68,19 +68,19 @@ pub(crate) fn user_secrets(settings: &BucketSettings) -> Vec<MountedSecret> {
 }
 
 /// The Secrets of a pool's pods. Brokers get the CA keys only if they can encrypt them.
-pub(super) fn secrets(cluster: &Target, pool: &Pool) -> Vec<MountedSecret> {
-    let Some(settings) = &cluster.bucket else { return Vec::new() };
+pub(super) fn secrets(target: &Target, pool: &Pool) -> Vec<MountedSecret> {
+    let Some(settings) = &target.bucket else { return Vec::new() };
     let mut all = user_secrets(settings);
     if pool.broker && settings.backup().is_some_and(|it| it.encryption_key_secret_name.is_some()) {
         let config = "backup.secrets.dir".to_owned();
-        all.push(MountedSecret { name: cluster.ca_secret(), entry: None, config });
+        all.push(MountedSecret { name: target.ca_secret(), entry: None, config });
     }
     all
 }
 
 /// The configs of a pool's nodes.
-pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
-    cluster.bucket.as_ref().map(|it| configs(it, &secrets(cluster, pool))).unwrap_or_default()
+pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
+    target.bucket.as_ref().map(|it| configs(it, &secrets(target, pool))).unwrap_or_default()
 }
 
 /// The configs of a container that mounts `secrets`.
@@ -135,15 +135,15 @@ mod tests {
 
     #[test]
     fn mounts_ca_keys_only_in_brokers_with_backup_key() {
-        let mounts_cas = |cluster: &Target, broker: bool| {
-            let pool = Pool { broker, ..cluster.pools[0].clone() };
-            secrets(cluster, &pool).iter().any(|it| it.name == cluster.ca_secret())
+        let mounts_cas = |target: &Target, broker: bool| {
+            let pool = Pool { broker, ..target.pools[0].clone() };
+            secrets(target, &pool).iter().any(|it| it.name == target.ca_secret())
         };
-        let mut cluster = cluster(with_bucket);
-        assert!(mounts_cas(&cluster, true));
-        assert!(!mounts_cas(&cluster, false));
-        cluster.bucket.as_mut().unwrap().storage.backup = None;
-        assert!(!mounts_cas(&cluster, true));
+        let mut target = cluster(with_bucket);
+        assert!(mounts_cas(&target, true));
+        assert!(!mounts_cas(&target, false));
+        target.bucket.as_mut().unwrap().storage.backup = None;
+        assert!(!mounts_cas(&target, true));
     }
 
     #[test]
@@ -156,11 +156,11 @@ mod tests {
             (json!({"dailyGenerations": 0, "weeklyGenerations": 0}), "enable=true"),
             (disabled, "daily.generations=7 generations=288 weekly.generations=4"),
         ] {
-            let cluster = cluster(|raw| {
+            let target = cluster(|raw| {
                 with_bucket(raw);
                 raw.spec.tiered_storage.as_mut().unwrap().backup = from_value(backup).unwrap();
             });
-            let all = properties(&cluster, &cluster.pools[0]);
+            let all = properties(&target, &target.pools[0]);
             let found = all.iter().filter_map(|(name, value)| {
                 Some(format!("{}={value}", name.strip_prefix("barnabas.backup.")?))
             });

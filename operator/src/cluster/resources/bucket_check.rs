@@ -33,70 +33,70 @@ const INPUTS: &str = "kafka.barnabas.dev/inputs";
 const CHECKED: [&str; 2] = ["barnabas.bucket.", "barnabas.restore."];
 
 /// The name of the pod. The names of nodes end in a number.
-pub(crate) fn pod_name(cluster: &Spec) -> String {
-    format!("{}-bucket-check", cluster.name)
+pub(crate) fn pod_name(spec: &Spec) -> String {
+    format!("{}-bucket-check", spec.name)
 }
 
 /// API and name of the objects that exist only during a check.
-pub(crate) fn names(cluster: &Spec) -> [(ApiResource, String); 2] {
-    [(api::<Pod>(), pod_name(cluster)), (api::<NetworkPolicy>(), policy_name(cluster))]
+pub(crate) fn names(spec: &Spec) -> [(ApiResource, String); 2] {
+    [(api::<Pod>(), pod_name(spec)), (api::<NetworkPolicy>(), policy_name(spec))]
 }
 
-/// Builds the objects for checking `cluster.bucket`, in apply order. `versions` identifies the
+/// Builds the objects for checking `target.bucket`, in apply order. `versions` identifies the
 /// content of the Secrets.
-pub(crate) fn build(cluster: &Target, inputs: &EgressInputs, versions: &str) -> Vec<Rendered> {
-    let pool = cluster.pools.iter().find(|pool| pool.broker && pool.replicas > 0);
-    let Some((pool, settings)) = pool.zip(cluster.bucket.as_deref()) else { return Vec::new() };
-    let mut template = pod_metadata(cluster, pool);
-    template.labels.extend(selected(cluster));
-    let identity = json!([versions, cluster.account_annotations]).to_string();
+pub(crate) fn build(target: &Target, inputs: &EgressInputs, versions: &str) -> Vec<Rendered> {
+    let pool = target.pools.iter().find(|pool| pool.broker && pool.replicas > 0);
+    let Some((pool, settings)) = pool.zip(target.bucket.as_deref()) else { return Vec::new() };
+    let mut template = pod_metadata(target, pool);
+    template.labels.extend(selected(target));
+    let identity = json!([versions, target.account_annotations]).to_string();
     template.annotations.insert(INPUTS.to_owned(), fingerprint::compute(&identity));
 
-    let mut objects = vec![rendered(service_account::build(cluster))];
+    let mut objects = vec![rendered(service_account::build(target))];
     if inputs.isolating.iter().any(|selector| selector.matches(&template.labels)) {
-        objects.push(rendered(policy(cluster, inputs)));
+        objects.push(rendered(policy(target, inputs)));
     }
     let metadata = ObjectMeta {
         labels: Some(template.labels),
         annotations: Some(template.annotations),
-        ..super::metadata(cluster, &pod_name(cluster), None)
+        ..super::metadata(target, &pod_name(target), None)
     };
     // The bucket may be reachable only with the user's variables or sidecars.
     let spec =
-        Some(pod_template::extend(pod_spec(cluster, pool, settings), &pool.template.extensions));
+        Some(pod_template::extend(pod_spec(target, pool, settings), &pool.template.extensions));
     objects.push(rendered(Pod { metadata, spec, status: None }));
     objects
 }
 
 /// The labels and annotations of a pool's pods, without the cluster label.
-pub(super) fn pod_metadata(cluster: &Target, pool: &Pool) -> PodMetadata {
+pub(super) fn pod_metadata(target: &Target, pool: &Pool) -> PodMetadata {
     let mut template = pool.template.metadata.clone().unwrap_or_default();
-    template.labels.extend(labels::all(cluster, None));
+    template.labels.extend(labels::all(target, None));
     template.labels.remove(labels::CLUSTER);
     template
 }
 
-fn pod_spec(cluster: &Target, pool: &Pool, settings: &BucketSettings) -> PodSpec {
+fn pod_spec(target: &Target, pool: &Pool, settings: &BucketSettings) -> PodSpec {
     let secrets = bucket::user_secrets(settings);
     let configs = bucket::configs(settings, &secrets).into_iter();
-    let mut arguments = vec!["check-bucket".to_owned(), format!("--cluster-id={}", cluster.id)];
+    let mut arguments = vec!["check-bucket".to_owned(), format!("--cluster-id={}", target.id)];
     arguments.extend(configs.map(|(name, value)| format!("--override={name}={value}")));
     let own =
-        cluster.config.iter().filter(|(name, _)| CHECKED.iter().any(|it| name.starts_with(it)));
+        target.config.iter().filter(|(name, _)| CHECKED.iter().any(|it| name.starts_with(it)));
     // Kubernetes expands `$(NAME)` in arguments.
     arguments
         .extend(own.map(|(name, value)| format!("--override={name}={}", value.replace('$', "$$"))));
-    command_pod(cluster, pool, &arguments, &secrets)
+    command_pod(target, pool, &arguments, &secrets)
 }
 
 /// A pod that runs one command of the broker's image until it succeeds.
 pub(super) fn command_pod(
-    cluster: &Target,
+    target: &Target,
     pool: &Pool,
     arguments: &[String],
     secrets: &[MountedSecret],
 ) -> PodSpec {
-    let node = pod::spec(cluster, pool);
+    let node = pod::spec(target, pool);
     let container = |broker: &Container| Container {
         name: broker.name.clone(),
         image: broker.image.clone(),
@@ -128,24 +128,24 @@ fn resources() -> ResourceRequirements {
     ResourceRequirements { requests: Some(amounts.clone()), limits: Some(amounts), claims: None }
 }
 
-fn policy(cluster: &Target, inputs: &EgressInputs) -> NetworkPolicy {
-    let selector = LabelSelector { match_labels: Some(selected(cluster)), match_expressions: None };
+fn policy(target: &Target, inputs: &EgressInputs) -> NetworkPolicy {
+    let selector = LabelSelector { match_labels: Some(selected(target)), match_expressions: None };
     NetworkPolicy {
-        metadata: super::metadata(cluster, &policy_name(cluster), None),
+        metadata: super::metadata(target, &policy_name(target), None),
         spec: Some(NetworkPolicySpec {
             pod_selector: Some(selector),
             policy_types: Some(vec!["Egress".to_owned()]),
-            egress: Some(egress::external_rules(cluster, inputs)),
+            egress: Some(egress::external_rules(target, inputs)),
             ingress: None,
         }),
     }
 }
 
 /// No cluster's name has a dot.
-fn policy_name(cluster: &Spec) -> String {
-    format!("{}.bucket-check", cluster.name)
+fn policy_name(spec: &Spec) -> String {
+    format!("{}.bucket-check", spec.name)
 }
 
-fn selected(cluster: &Target) -> BTreeMap<String, String> {
-    BTreeMap::from([(LABEL.to_owned(), cluster.name.clone())])
+fn selected(target: &Target) -> BTreeMap<String, String> {
+    BTreeMap::from([(LABEL.to_owned(), target.name.clone())])
 }

@@ -22,19 +22,19 @@ const BUCKET: &str = "bucket";
 pub(crate) const RELEASED_TOKEN: &str = "released-token";
 
 /// The ConfigMap of a pool.
-pub(super) fn build(cluster: &Target, pool: &Pool) -> ConfigMap {
-    let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(cluster))]);
+pub(super) fn build(target: &Target, pool: &Pool) -> ConfigMap {
+    let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(target))]);
     if pool.controller {
-        data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(cluster));
+        data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(target));
     }
-    if let Some(version) = &cluster.initial_metadata_version {
+    if let Some(version) = &target.initial_metadata_version {
         data.insert(INITIAL_VERSION.to_owned(), version.clone());
     }
-    data.extend(cluster.bucket.as_ref().map(|it| (BUCKET.to_owned(), json!(it).to_string())));
-    let released = cluster.client_hold.as_ref().filter(|it| it.is_released && pool.broker);
+    data.extend(target.bucket.as_ref().map(|it| (BUCKET.to_owned(), json!(it).to_string())));
+    let released = target.client_hold.as_ref().filter(|it| it.is_released && pool.broker);
     data.extend(released.map(|it| (RELEASED_TOKEN.to_owned(), it.token.clone())));
     ConfigMap {
-        metadata: super::pool_record::metadata(cluster, pool),
+        metadata: super::pool_record::metadata(target, pool),
         data: Some(data),
         ..ConfigMap::default()
     }

@@ -25,13 +25,13 @@ const CLIENT_SECRET_BYTES_MAX: usize = 4096;
 type SecretData = BTreeMap<String, String>;
 
 /// The configs other than `console.listener`.
-pub(super) fn properties(cluster: &Spec, console: &Console) -> BTreeMap<String, String> {
-    let (oidc, listener) = (console.oidc.as_ref(), cluster.console_oauth_listener());
+pub(super) fn properties(spec: &Spec, console: &Console) -> BTreeMap<String, String> {
+    let (oidc, listener) = (console.oidc.as_ref(), spec.console_oauth_listener());
     let actions: Vec<&str> = console.actions.iter().map(|it| it.name()).collect();
     let timeout_ms = console.session_timeout_minutes.map(|it| i64::from(it) * 60_000);
-    let secret_file = client_secret(cluster).map(|(_, entry)| format!("{MOUNT}/{entry}"));
+    let secret_file = client_secret(spec).map(|(_, entry)| format!("{MOUNT}/{entry}"));
     let all = [
-        ("console.kubernetes.cluster", Some(format!("{}/{}", cluster.namespace, cluster.name))),
+        ("console.kubernetes.cluster", Some(format!("{}/{}", spec.namespace, spec.name))),
         ("console.session.key.file", Some(format!("{MOUNT}/{SESSION_KEY}"))),
         ("console.session.timeout.ms", timeout_ms.map(|it| it.to_string())),
         ("console.url", console.url.clone()),
@@ -50,9 +50,9 @@ pub(super) fn properties(cluster: &Spec, console: &Console) -> BTreeMap<String, 
 /// The source of the OIDC client secret, and the entry of its copy. Each client has its own entry,
 /// so that during a rolling update no broker sends one provider's secret to another. The entry does
 /// not depend on the source, so that a wrong reference leaves the copy in use.
-pub(crate) fn client_secret(cluster: &Spec) -> Option<(&ClientSecretRef, String)> {
-    let ConsoleOidc { client_id, client_secret, .. } = cluster.console()?.oidc.as_ref()?;
-    let (source, oauth) = (client_secret.as_ref()?, cluster.console_oauth_listener()?.oauth()?);
+pub(crate) fn client_secret(spec: &Spec) -> Option<(&ClientSecretRef, String)> {
+    let ConsoleOidc { client_id, client_secret, .. } = spec.console()?.oidc.as_ref()?;
+    let (source, oauth) = (client_secret.as_ref()?, spec.console_oauth_listener()?.oauth()?);
     let client = json!([oauth.issuer, client_id]).to_string();
     Some((source, format!("{PREFIX}client-{}", fingerprint::compute(&client))))
 }
@@ -70,28 +70,28 @@ pub(crate) fn entry_in(value: &str) -> Option<&str> {
     value.strip_prefix(MOUNT)?.strip_prefix('/').filter(|entry| entry.starts_with(PREFIX))
 }
 
-/// Whether brokers with the settings of `cluster` read this entry of the node Secret.
-pub(crate) fn needs_entry(cluster: &Spec, entry: &str) -> bool {
-    entry == SESSION_KEY && cluster.console().is_some()
-        || client_secret(cluster).is_some_and(|(_, own)| own == entry)
+/// Whether brokers with the settings of `spec` read this entry of the node Secret.
+pub(crate) fn needs_entry(spec: &Spec, entry: &str) -> bool {
+    entry == SESSION_KEY && spec.console().is_some()
+        || client_secret(spec).is_some_and(|(_, own)| own == entry)
 }
 
 /// Builds the console's entries of the node Secret from its `current` data. `keeps_old` preserves
 /// those of earlier settings.
 pub(crate) fn secret_entries(
-    cluster: &Spec,
+    spec: &Spec,
     current: &SecretData,
     keeps_old: bool,
     provided: Option<&Secret>,
     random: &[u8; 64],
 ) -> SecretData {
     let mut entries = current.clone();
-    entries.retain(|name, _| name.starts_with(PREFIX) && (keeps_old || needs_entry(cluster, name)));
+    entries.retain(|name, _| name.starts_with(PREFIX) && (keeps_old || needs_entry(spec, name)));
     let lacks_key = entries.get(SESSION_KEY).is_none_or(|it| it.trim().len() < KEY_BYTES_MIN);
-    if lacks_key && cluster.console().is_some() {
+    if lacks_key && spec.console().is_some() {
         entries.insert(SESSION_KEY.to_owned(), random_text(random));
     }
-    if let Some(((_, entry), secret)) = client_secret(cluster).zip(provided) {
+    if let Some(((_, entry), secret)) = client_secret(spec).zip(provided) {
         entries.insert(entry, secret.reveal().to_owned());
     }
     entries
@@ -99,11 +99,11 @@ pub(crate) fn secret_entries(
 
 /// The certificate names for browsers, once a console has been enabled. A user-provided CA gets
 /// none: a name outside its constraints would invalidate the certificate for Kafka clients too.
-pub(crate) fn hosts(cluster: &Spec, before: &[String]) -> BTreeSet<String> {
-    let is_own_ca = cluster.parent_ca_secret.is_none();
+pub(crate) fn hosts(spec: &Spec, before: &[String]) -> BTreeSet<String> {
+    let is_own_ca = spec.parent_ca_secret.is_none();
     let has_localhost =
-        is_own_ca && cluster.console().is_some() || before.iter().any(|it| it == LOCALHOST);
-    let public = cluster.console().and_then(Console::host).filter(|_| is_own_ca);
+        is_own_ca && spec.console().is_some() || before.iter().any(|it| it == LOCALHOST);
+    let public = spec.console().and_then(Console::host).filter(|_| is_own_ca);
     has_localhost.then_some(LOCALHOST).into_iter().chain(public).map(str::to_owned).collect()
 }
 

@@ -287,9 +287,9 @@ fn covers(name: &str, host: &str) -> bool {
 
 /// The hosts that clients of a listener connect to, as far as they follow from the spec.
 #[must_use]
-pub(crate) fn hosts(cluster: &Spec, listener: &Listener) -> Vec<String> {
+pub(crate) fn hosts(spec: &Spec, listener: &Listener) -> Vec<String> {
     if listener.effective_type() != ListenerType::Internal {
-        let all = endpoints::of_listener(cluster, listener).into_iter();
+        let all = endpoints::of_listener(spec, listener).into_iter();
         let mut hosts: Vec<String> = all.filter_map(|endpoint| endpoint.host()).collect();
         hosts.dedup();
         return hosts;
@@ -297,10 +297,10 @@ pub(crate) fn hosts(cluster: &Spec, listener: &Listener) -> Vec<String> {
     let name = listeners::name_of(listener);
     let host_of = |(id, pool): (i32, &Pool)| {
         let (number, pod) = (id.to_string(), pool.pod(id));
-        listeners::address(cluster, &name, listener.port, &number, &pod).0
+        listeners::address(spec, &name, listener.port, &number, &pod).0
     };
-    let brokers = cluster.nodes().filter(|(_, pool)| pool.broker).map(host_of);
-    let bootstrap = format!("{}.{}.svc", cluster.bootstrap_service(), cluster.namespace);
+    let brokers = spec.nodes().filter(|(_, pool)| pool.broker).map(host_of);
+    let bootstrap = format!("{}.{}.svc", spec.bootstrap_service(), spec.namespace);
     [bootstrap].into_iter().chain(brokers).collect()
 }
 

@@ -68,8 +68,8 @@ impl EgressInputs {
     }
 
     /// Records a NetworkPolicy of the cluster's namespace.
-    pub(crate) fn add_policy(&mut self, cluster: &Spec, policy: NetworkPolicy) {
-        if policy.name_any() == cluster.name {
+    pub(crate) fn add_policy(&mut self, spec: &Spec, policy: NetworkPolicy) {
+        if policy.name_any() == spec.name {
             self.has_rules = isolating_selector(policy).is_some();
         } else {
             self.isolating.extend(isolating_selector(policy));
@@ -85,18 +85,18 @@ fn isolating_selector(policy: NetworkPolicy) -> Option<Selector> {
 }
 
 /// Returns the Services that the configured URLs and the sources of links may refer to.
-pub(crate) fn services(cluster: &Spec, inputs: &EgressInputs) -> BTreeSet<ServiceKey> {
-    let all = &endpoints(cluster) | &inputs.sources;
-    all.iter().filter_map(|(host, _)| service_key(cluster, host)).collect()
+pub(crate) fn services(spec: &Spec, inputs: &EgressInputs) -> BTreeSet<ServiceKey> {
+    let all = &endpoints(spec) | &inputs.sources;
+    all.iter().filter_map(|(host, _)| service_key(spec, host)).collect()
 }
 
 /// Returns the rules, or `None` if the cluster's policy must not restrict egress.
 pub(crate) fn rules(
-    cluster: &Target,
+    target: &Target,
     inputs: &EgressInputs,
     pods: &BTreeMap<String, Pod>,
 ) -> Option<Vec<NetworkPolicyEgressRule>> {
-    let planned = cluster.pools.iter().map(|pool| pod::labels(cluster, pool));
+    let planned = target.pools.iter().map(|pool| pod::labels(target, pool));
     let mut all = planned.chain(pods.values().map(|pod| pod.labels().clone()));
     let is_isolated = |labels: BTreeMap<String, String>| {
         inputs.isolating.iter().any(|selector| selector.matches(&labels))
@@ -105,15 +105,15 @@ pub(crate) fn rules(
     if !needs_rules {
         return None;
     }
-    let peers = rule(Some(own_pods(cluster)), [CONTROLLER_PORT, REPLICATION_PORT].map(tcp));
+    let peers = rule(Some(own_pods(target)), [CONTROLLER_PORT, REPLICATION_PORT].map(tcp));
     let sources = inputs.sources.iter();
-    let sources = sources.map(|(host, number)| endpoint_rule(cluster, inputs, host, *number));
-    Some([vec![peers], external_rules(cluster, inputs), sources.collect()].concat())
+    let sources = sources.map(|(host, number)| endpoint_rule(target, inputs, host, *number));
+    Some([vec![peers], external_rules(target, inputs), sources.collect()].concat())
 }
 
 /// Returns the rules for DNS and for the configured endpoints.
 pub(super) fn external_rules(
-    cluster: &Target,
+    target: &Target,
     inputs: &EgressInputs,
 ) -> Vec<NetworkPolicyEgressRule> {
     let dns = |number| ["UDP", "TCP"].map(|protocol| port(protocol, IntOrString::Int(number)));
@@ -122,10 +122,10 @@ pub(super) fn external_rules(
         rule(None, dns(53)),
         rule(Some(namespace("openshift-dns")), dns(5353)),
     ];
-    for (host, number) in endpoints(cluster) {
-        rules.push(endpoint_rule(cluster, inputs, &host, number));
+    for (host, number) in endpoints(target) {
+        rules.push(endpoint_rule(target, inputs, &host, number));
     }
-    let mut stores = cluster.bucket.iter().flat_map(|settings| settings.stores());
+    let mut stores = target.bucket.iter().flat_map(|settings| settings.stores());
     if stores.any(|(_, _, it)| it.endpoint.is_none() || it.workload_identity.is_some()) {
         rules.push(rule(None, [tcp(HTTPS_PORT)]));
     }
@@ -133,14 +133,14 @@ pub(super) fn external_rules(
 }
 
 /// Returns the host and port of each URL in the brokers' configuration.
-fn endpoints(cluster: &Spec) -> BTreeSet<(String, i32)> {
+fn endpoints(spec: &Spec) -> BTreeSet<(String, i32)> {
     // Only the last stage is certain to configure every listener.
-    let cluster = Target { stage: TlsStage::TlsOnly, ..Target::initial(cluster) };
-    let configs = cluster.pools.iter().flat_map(|pool| properties::properties(&cluster, pool));
+    let target = Target { stage: TlsStage::TlsOnly, ..Target::initial(spec) };
+    let configs = target.pools.iter().flat_map(|pool| properties::properties(&target, pool));
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))
         .filter_map(|(_, value)| endpoint(&value))
-        .chain(cluster.console_token_url().and_then(endpoint))
+        .chain(spec.console_token_url().and_then(endpoint))
         .collect()
 }
 
@@ -149,9 +149,9 @@ fn endpoint(url: &str) -> Option<(String, i32)> {
     Some((url.host.to_ascii_lowercase(), url.port.into()))
 }
 
-fn service_key(cluster: &Spec, host: &str) -> Option<ServiceKey> {
+fn service_key(spec: &Spec, host: &str) -> Option<ServiceKey> {
     let (namespace, name) = match host.split('.').collect::<Vec<_>>()[..] {
-        [name] => (cluster.namespace.as_str(), name),
+        [name] => (spec.namespace.as_str(), name),
         [name, namespace] | [name, namespace, "svc", ..] => (namespace, name),
         _ => return None,
     };
@@ -164,7 +164,7 @@ fn service_key(cluster: &Spec, host: &str) -> Option<ServiceKey> {
 /// Returns the narrowest rule for an endpoint. A NetworkPolicy cannot match DNS names, so an
 /// external name is restricted only by port.
 fn endpoint_rule(
-    cluster: &Target,
+    target: &Target,
     inputs: &EgressInputs,
     host: &str,
     number: i32,
@@ -174,7 +174,7 @@ fn endpoint_rule(
         let ip_block = Some(IPBlock { cidr, except: None });
         return rule(Some(NetworkPolicyPeer { ip_block, ..Default::default() }), [tcp(number)]);
     }
-    let Some(key) = service_key(cluster, host) else { return rule(None, [tcp(number)]) };
+    let Some(key) = service_key(target, host) else { return rule(None, [tcp(number)]) };
     match inputs.services.get(&key) {
         Some(service) => service_rule(&key.0, service, number),
         None if key.0 == "default" && key.1 == "kubernetes" => {

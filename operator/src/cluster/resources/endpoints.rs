@@ -23,26 +23,26 @@ pub(crate) struct Endpoint<'a> {
 }
 
 /// Returns the endpoints of all listeners.
-pub(crate) fn all(cluster: &Spec) -> impl Iterator<Item = Endpoint<'_>> {
-    cluster.listeners.iter().flat_map(|listener| of_listener(cluster, listener))
+pub(crate) fn all(spec: &Spec) -> impl Iterator<Item = Endpoint<'_>> {
+    spec.listeners.iter().flat_map(|listener| of_listener(spec, listener))
 }
 
 /// Returns a listener's endpoints: the brokers by ID, then the bootstrap address.
-pub(crate) fn of_listener<'a>(cluster: &'a Spec, listener: &'a Listener) -> Vec<Endpoint<'a>> {
+pub(crate) fn of_listener<'a>(spec: &'a Spec, listener: &'a Listener) -> Vec<Endpoint<'a>> {
     if listener.effective_type() == ListenerType::Internal {
         return Vec::new();
     }
-    let brokers = cluster.nodes().filter(|(_, pool)| pool.broker).map(Some);
+    let brokers = spec.nodes().filter(|(_, pool)| pool.broker).map(Some);
     let bootstrap = listener.bootstrap.is_some().then_some(None);
     brokers.chain(bootstrap).map(|broker| Endpoint { listener, broker }).collect()
 }
 
 impl Endpoint<'_> {
     /// The name of the Service and routes.
-    pub(crate) fn name(&self, cluster: &Spec) -> String {
+    pub(crate) fn name(&self, spec: &Spec) -> String {
         // With `bootstrap`, long names would exceed the 63 characters of a Service name.
         let infix = self.id().map_or_else(|| "boot".to_owned(), |id| id.to_string());
-        format!("{}-{infix}-{}", cluster.name, self.listener.name)
+        format!("{}-{infix}-{}", spec.name, self.listener.name)
     }
 
     /// The host that clients connect to, if the spec determines it.
@@ -59,9 +59,9 @@ impl Endpoint<'_> {
     }
 
     /// Builds the metadata of the Service or a route. The operator's labels take precedence.
-    pub(super) fn metadata(&self, cluster: &Spec) -> ObjectMeta {
+    pub(super) fn metadata(&self, spec: &Spec) -> ObjectMeta {
         let pool = self.broker.map(|(_, pool)| pool);
-        let mut metadata = super::metadata(cluster, &self.name(cluster), pool);
+        let mut metadata = super::metadata(spec, &self.name(spec), pool);
         let mut labels = self.expand(&self.listener.labels);
         let mut annotations = self.expand(&self.listener.annotations);
         if let (None, Some(bootstrap)) = (self.broker, &self.listener.bootstrap) {

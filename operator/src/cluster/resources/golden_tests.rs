@@ -41,16 +41,15 @@ nodePools:
     terminationGracePeriodSeconds: 60
 ";
 
-fn fingerprint(cluster: &Target) -> String {
-    template(cluster, &cluster.pools[0]).metadata.unwrap().annotations.unwrap()
-        [SETTINGS_FINGERPRINT]
+fn fingerprint(target: &Target) -> String {
+    template(target, &target.pools[0]).metadata.unwrap().annotations.unwrap()[SETTINGS_FINGERPRINT]
         .clone()
 }
 
 #[test]
 fn fingerprints_of_plain_clusters_are_stable() {
     let actual = [cluster(|_| {}), three_node_cluster(), dedicated_controller_cluster()]
-        .map(|cluster| fingerprint(&cluster));
+        .map(|target| fingerprint(&target));
     assert_eq!(actual, ["76c613a9ef74ed1e", "9a4225644fe33a4e", "9a4225644fe33a4e"]);
 }
 

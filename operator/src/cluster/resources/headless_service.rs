@@ -9,22 +9,22 @@ use crate::cluster::target::Target;
 
 /// Builds the headless Service. It includes unready pods, so that starting brokers can resolve each
 /// other.
-pub(super) fn build(cluster: &Target) -> Service {
+pub(super) fn build(target: &Target) -> Service {
     let internal_ports = [
         ("http".to_owned(), HTTP_PORT),
         ("controller".to_owned(), CONTROLLER_PORT),
         ("replication".to_owned(), REPLICATION_PORT),
     ];
-    let clients = cluster.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
+    let clients = target.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
     Service {
         metadata: super::with_custom(
-            super::metadata(cluster, &cluster.headless_service(), None),
-            cluster.services.headless.as_ref(),
+            super::metadata(target, &target.headless_service(), None),
+            target.services.headless.as_ref(),
         ),
         spec: Some(ServiceSpec {
             cluster_ip: Some("None".to_owned()),
             publish_not_ready_addresses: Some(true),
-            selector: Some(labels::selected(cluster, None)),
+            selector: Some(labels::selected(target, None)),
             ports: Some(internal_ports.into_iter().chain(clients).map(port).collect()),
             ..ServiceSpec::default()
         }),
@@ -44,6 +44,6 @@ pub(super) fn port((name, port): (String, i32)) -> ServicePort {
 }
 
 /// DNS name of a pod, from anywhere in the Kubernetes cluster.
-pub(crate) fn host(cluster: &Spec, pod: &str) -> String {
-    format!("{pod}.{}.{}.svc", cluster.headless_service(), cluster.namespace)
+pub(crate) fn host(spec: &Spec, pod: &str) -> String {
+    format!("{pod}.{}.{}.svc", spec.headless_service(), spec.namespace)
 }

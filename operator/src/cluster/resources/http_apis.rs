@@ -13,51 +13,51 @@ use crate::cluster::target::Target;
 const ALLOWED_HOSTS: &str = "http.api.allowed.hosts";
 
 /// The APIs that a pool serves. Dedicated controllers serve none.
-pub(super) fn of_pool<'a>(cluster: &'a Target, pool: &Pool) -> Vec<(&'a HttpApi, &'a Listener)> {
-    cluster.served_apis().filter(|_| pool.broker).collect()
+pub(super) fn of_pool<'a>(target: &'a Target, pool: &Pool) -> Vec<(&'a HttpApi, &'a Listener)> {
+    target.served_apis().filter(|_| pool.broker).collect()
 }
 
 /// The configs of a pool's APIs.
-pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
+pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
-    for (api, listener) in of_pool(cluster, pool) {
+    for (api, listener) in of_pool(target, pool) {
         let socket = format!("{}://:{}", listeners::name_of(listener), api.kind.port);
         properties.insert(api.kind.config.to_owned(), socket);
         if api.takeover {
             properties.insert("schema.registry.takeover".to_owned(), true.to_string());
         }
         if let Some(settings) = &api.console {
-            properties.extend(console::properties(cluster, settings));
+            properties.extend(console::properties(target, settings));
         }
         if !listener.has_tls() {
-            properties.insert(ALLOWED_HOSTS.to_owned(), allowed_hosts(cluster));
+            properties.insert(ALLOWED_HOSTS.to_owned(), allowed_hosts(target));
         }
     }
     properties
 }
 
 /// Without a list, a web page could reach a port-forward through DNS rebinding.
-fn allowed_hosts(cluster: &Target) -> String {
-    let service = format!("{}.{}", cluster.bootstrap_service(), cluster.namespace);
-    let own = cluster.config.get(ALLOWED_HOSTS).into_iter().flat_map(|it| it.split(','));
+fn allowed_hosts(target: &Target) -> String {
+    let service = format!("{}.{}", target.bootstrap_service(), target.namespace);
+    let own = target.config.get(ALLOWED_HOSTS).into_iter().flat_map(|it| it.split(','));
     let mut all: BTreeSet<&str> = own.map(str::trim).filter(|it| !it.is_empty()).collect();
     all.extend(["*.svc", "*.svc.cluster.local", &service]);
     Vec::from_iter(all).join(",")
 }
 
 /// The targets are names, so a rolling update sends no request to a pod without the API.
-pub(super) fn service_ports(cluster: &Target) -> impl Iterator<Item = ServicePort> {
-    cluster.served_apis().map(|(HttpApi { kind, .. }, _)| ServicePort {
+pub(super) fn service_ports(target: &Target) -> impl Iterator<Item = ServicePort> {
+    target.served_apis().map(|(HttpApi { kind, .. }, _)| ServicePort {
         target_port: Some(IntOrString::String(kind.port_name.to_owned())),
         ..headless_service::port((kind.port_name.to_owned(), kind.port))
     })
 }
 
 /// The ports that the NetworkPolicy opens to a listener's peers. The console has its own rule.
-pub(super) fn admitted_ports(cluster: &Target, listener: &Listener) -> Vec<i32> {
+pub(super) fn admitted_ports(target: &Target, listener: &Listener) -> Vec<i32> {
     let apis =
-        cluster.served_apis().filter(|(api, it)| api.console.is_none() && it.name == listener.name);
-    let ports = apis.map(|(api, _)| api.kind.port).filter(|it| !cluster.closed_ports.contains(it));
+        target.served_apis().filter(|(api, it)| api.console.is_none() && it.name == listener.name);
+    let ports = apis.map(|(api, _)| api.kind.port).filter(|it| !target.closed_ports.contains(it));
     [listener.port].into_iter().chain(ports).collect()
 }
 

@@ -9,25 +9,25 @@ use crate::cluster::spec::Spec;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::{Rendered, rendered};
 
-pub(crate) fn pod_name(cluster: &Spec) -> String {
-    format!("{}-image-check", cluster.name)
+pub(crate) fn pod_name(spec: &Spec) -> String {
+    format!("{}-image-check", spec.name)
 }
 
 /// The ServiceAccount that the pod shares with the nodes.
-pub(crate) fn account(cluster: &Target) -> Rendered {
-    rendered(super::service_account::build(cluster))
+pub(crate) fn account(target: &Target) -> Rendered {
+    rendered(super::service_account::build(target))
 }
 
 /// Builds the pod, which has no volumes. Releases without the feature also lack its command.
-pub(crate) fn build(cluster: &Target) -> Option<Rendered> {
-    let pool = cluster.pools.iter().find(|pool| pool.replicas > 0)?;
-    let template = pod_metadata(cluster, pool);
+pub(crate) fn build(target: &Target) -> Option<Rendered> {
+    let pool = target.pools.iter().find(|pool| pool.replicas > 0)?;
+    let template = pod_metadata(target, pool);
     let metadata = ObjectMeta {
         labels: Some(template.labels),
         annotations: Some(template.annotations),
-        ..super::metadata(cluster, &pod_name(cluster), None)
+        ..super::metadata(target, &pod_name(target), None)
     };
     let arguments = ["check-feature".to_owned(), format!("{EXTENSIONS_FEATURE}=1")];
-    let spec = Some(command_pod(cluster, pool, &arguments, &[]));
+    let spec = Some(command_pod(target, pool, &arguments, &[]));
     Some(rendered(Pod { metadata, spec, status: None }))
 }

@@ -16,15 +16,15 @@ const PASSTHROUGH: [&str; 2] =
 const OPENSHIFT_TERMINATION: &str = "route.openshift.io/termination";
 
 /// The Ingress for an endpoint, if the listener names an IngressClass.
-pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Option<Ingress> {
+pub(super) fn build(target: &Target, endpoint: Endpoint<'_>) -> Option<Ingress> {
     let listener = endpoint.listener;
     let class = listener.ingress_class.clone()?;
     let host = endpoint.host()?;
     let service = IngressServiceBackend {
-        name: endpoint.name(cluster),
+        name: endpoint.name(target),
         port: Some(ServiceBackendPort { name: None, number: Some(listener.port) }),
     };
-    let mut metadata = endpoint.metadata(cluster);
+    let mut metadata = endpoint.metadata(target);
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.extend(PASSTHROUGH.map(|it| (it.to_owned(), "true".to_owned())));
     // Most controllers pass TLS through only for `/`, but a passthrough Route must have no path.

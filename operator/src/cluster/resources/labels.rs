@@ -21,11 +21,11 @@ pub(crate) const INSTANCE: &str = "app.kubernetes.io/instance";
 type Labels = BTreeMap<String, String>;
 
 /// Returns an object's labels, including the pool label if `pool` is set.
-pub(crate) fn all(cluster: &Spec, pool: Option<&Pool>) -> Labels {
-    let mut labels = selected(cluster, pool);
+pub(crate) fn all(spec: &Spec, pool: Option<&Pool>) -> Labels {
+    let mut labels = selected(spec, pool);
     for (name, value) in [
         ("app.kubernetes.io/name", "barnabas"),
-        (INSTANCE, cluster.name.as_str()),
+        (INSTANCE, spec.name.as_str()),
         ("app.kubernetes.io/component", "broker"),
         ("app.kubernetes.io/managed-by", "barnabas-operator"),
     ] {
@@ -36,15 +36,15 @@ pub(crate) fn all(cluster: &Spec, pool: Option<&Pool>) -> Labels {
 
 /// Returns the labels of PVCs and pods, without the instance label. PVCs have no owner, nor do pods
 /// while their StatefulSet is replaced. Argo CD would prune unowned objects with that label.
-pub(crate) fn without_instance(cluster: &Spec, pool: &Pool) -> Labels {
-    let mut labels = all(cluster, Some(pool));
+pub(crate) fn without_instance(spec: &Spec, pool: &Pool) -> Labels {
+    let mut labels = all(spec, Some(pool));
     labels.remove(INSTANCE);
     labels
 }
 
 /// Returns the immutable selector labels.
-pub(crate) fn selected(cluster: &Spec, pool: Option<&Pool>) -> Labels {
-    let mut labels = Labels::from([(CLUSTER.to_owned(), cluster.name.clone())]);
+pub(crate) fn selected(spec: &Spec, pool: Option<&Pool>) -> Labels {
+    let mut labels = Labels::from([(CLUSTER.to_owned(), spec.name.clone())]);
     if let Some(pool) = pool {
         labels.insert(POOL.to_owned(), pool.name.clone());
     }
@@ -58,26 +58,26 @@ pub(crate) fn roles(pool: &Pool) -> Labels {
 }
 
 /// Returns the selector labels for a role, [`BROKER`] or [`CONTROLLER`].
-pub(crate) fn of_role(cluster: &Spec, role: &str) -> Labels {
-    let mut labels = selected(cluster, None);
+pub(crate) fn of_role(spec: &Spec, role: &str) -> Labels {
+    let mut labels = selected(spec, None);
     labels.insert(role.to_owned(), true.to_string());
     labels
 }
 
 /// Selects the pods of all nodes with a role.
-pub(crate) fn selector_of_role(cluster: &Spec, role: &str) -> LabelSelector {
-    LabelSelector { match_labels: Some(of_role(cluster, role)), match_expressions: None }
+pub(crate) fn selector_of_role(spec: &Spec, role: &str) -> LabelSelector {
+    LabelSelector { match_labels: Some(of_role(spec, role)), match_expressions: None }
 }
 
 /// Selects a cluster's pods, or a pool's.
-pub(crate) fn selector(cluster: &Spec, pool: Option<&Pool>) -> LabelSelector {
-    LabelSelector { match_labels: Some(selected(cluster, pool)), match_expressions: None }
+pub(crate) fn selector(spec: &Spec, pool: Option<&Pool>) -> LabelSelector {
+    LabelSelector { match_labels: Some(selected(spec, pool)), match_expressions: None }
 }
 
 /// Returns [`selector`] in string form.
 #[must_use]
-pub(crate) fn selector_text(cluster: &Spec, pool: Option<&Pool>) -> String {
+pub(crate) fn selector_text(spec: &Spec, pool: Option<&Pool>) -> String {
     let terms: Vec<String> =
-        selected(cluster, pool).iter().map(|(name, value)| format!("{name}={value}")).collect();
+        selected(spec, pool).iter().map(|(name, value)| format!("{name}={value}")).collect();
     terms.join(",")
 }

@@ -20,23 +20,22 @@ pub(crate) fn name_of(listener: &Listener) -> String {
 }
 
 /// Returns the Kafka listener names and ports of a pool.
-pub(crate) fn of_pool(cluster: &Spec, pool: &Pool) -> Vec<(String, i32)> {
+pub(crate) fn of_pool(spec: &Spec, pool: &Pool) -> Vec<(String, i32)> {
     let internal =
         [(CONTROLLER.to_owned(), CONTROLLER_PORT), (REPLICATION.to_owned(), REPLICATION_PORT)];
-    let clients = cluster.listeners.iter().map(|listener| (name_of(listener), listener.port));
+    let clients = spec.listeners.iter().map(|listener| (name_of(listener), listener.port));
     let is_enabled = |name: &str| if name == CONTROLLER { pool.controller } else { pool.broker };
     internal.into_iter().chain(clients).filter(|(name, _)| is_enabled(name)).collect()
 }
 
 /// Finds a client listener by its Kafka name.
-pub(crate) fn for_clients<'a>(cluster: &'a Spec, name: &str) -> Option<&'a Listener> {
-    cluster.listeners.iter().find(|listener| name_of(listener) == name)
+pub(crate) fn for_clients<'a>(spec: &'a Spec, name: &str) -> Option<&'a Listener> {
+    spec.listeners.iter().find(|listener| name_of(listener) == name)
 }
 
 /// Returns the `listeners` config of a pool.
-pub(crate) fn sockets(cluster: &Spec, pool: &Pool) -> String {
-    let sockets =
-        of_pool(cluster, pool).into_iter().map(|(name, port)| format!("{name}://:{port}"));
+pub(crate) fn sockets(spec: &Spec, pool: &Pool) -> String {
+    let sockets = of_pool(spec, pool).into_iter().map(|(name, port)| format!("{name}://:{port}"));
     sockets.collect::<Vec<_>>().join(",")
 }
 
@@ -64,10 +63,10 @@ pub(crate) fn is_in(listener: &Listener, file: &str) -> bool {
 
 /// Returns a node's static host and port for a listener. `id` and `pod` may be variables that the
 /// kubelet expands.
-pub(crate) fn address(cluster: &Spec, name: &str, port: i32, id: &str, pod: &str) -> (String, i32) {
-    let routed = for_clients(cluster, name).filter(|it| it.effective_type() == ListenerType::Sni);
+pub(crate) fn address(spec: &Spec, name: &str, port: i32, id: &str, pod: &str) -> (String, i32) {
+    let routed = for_clients(spec, name).filter(|it| it.effective_type() == ListenerType::Sni);
     let external = routed.and_then(|it| advertised_host(it, id).zip(advertised_port(it, None)));
-    external.unwrap_or_else(|| (headless_service::host(cluster, pod), port))
+    external.unwrap_or_else(|| (headless_service::host(spec, pod), port))
 }
 
 /// Returns a broker's external host, if the spec determines it.
@@ -105,6 +104,6 @@ pub(crate) fn has_dynamic_address(listener: &Listener) -> bool {
 }
 
 /// Whether the nodes of a pool wait for the operator to write their addresses on their pods.
-pub(crate) fn has_dynamic_addresses(cluster: &Spec, pool: &Pool) -> bool {
-    pool.broker && cluster.listeners.iter().any(has_dynamic_address)
+pub(crate) fn has_dynamic_addresses(spec: &Spec, pool: &Pool) -> bool {
+    pool.broker && spec.listeners.iter().any(has_dynamic_address)
 }

@@ -17,55 +17,55 @@ use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::target::Target;
 
 /// The NetworkPolicy of a cluster's pods.
-pub(super) fn build(cluster: &Target) -> NetworkPolicy {
-    let brokers = own_pods(cluster);
+pub(super) fn build(target: &Target) -> NetworkPolicy {
+    let brokers = own_pods(target);
     let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
-        cluster.listeners.iter().partition(|listener| listener.network_policy.is_empty());
-    let open: Vec<i32> = open.into_iter().flat_map(|it| admitted_ports(cluster, it)).collect();
+        target.listeners.iter().partition(|listener| listener.network_policy.is_empty());
+    let open: Vec<i32> = open.into_iter().flat_map(|it| admitted_ports(target, it)).collect();
     // A rule without ports would match all ports.
     let mut rules: Vec<_> = (!open.is_empty()).then(|| rule(&open, None)).into_iter().collect();
     // The operator probes the listeners of a canary.
-    let probes = matches!(cluster.gate, RolloutGate::Canary(_));
-    let prober = (probes && cluster.operator_namespace.is_some()).then(|| operator(cluster));
+    let probes = matches!(target.gate, RolloutGate::Canary(_));
+    let prober = (probes && target.operator_namespace.is_some()).then(|| operator(target));
     let peers = |listener| clients(listener).into_iter().chain(prober.clone()).collect();
-    rules.extend(limited.into_iter().map(|it| rule(&admitted_ports(cluster, it), Some(peers(it)))));
-    rules.extend(console_rule(cluster));
+    rules.extend(limited.into_iter().map(|it| rule(&admitted_ports(target, it), Some(peers(it)))));
+    rules.extend(console_rule(target));
     rules.extend([
         rule(&[HTTP_PORT], Some(vec![any_pod()])),
-        rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(cluster)])),
+        rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(target)])),
         rule(&[CONTROLLER_PORT], Some(vec![brokers])),
     ]);
     let mut policy_types = vec!["Ingress".to_owned()];
-    policy_types.extend(cluster.egress.is_some().then(|| "Egress".to_owned()));
+    policy_types.extend(target.egress.is_some().then(|| "Egress".to_owned()));
     NetworkPolicy {
-        metadata: super::metadata(cluster, &cluster.name, None),
+        metadata: super::metadata(target, &target.name, None),
         spec: Some(NetworkPolicySpec {
-            pod_selector: Some(labels::selector(cluster, None)),
+            pod_selector: Some(labels::selector(target, None)),
             policy_types: Some(policy_types),
             ingress: Some(rules),
-            egress: cluster.egress.clone(),
+            egress: target.egress.clone(),
         }),
     }
 }
 
 /// The peers that all of the console's listeners admit, since the port accepts the credentials of
 /// each. `None` if no listener restricts them.
-pub(crate) fn console_peers(cluster: &Target) -> Option<Vec<NetworkPolicyPeer>> {
-    let (api, _) = cluster.served_apis().find(|(api, _)| api.console.is_some())?;
+pub(crate) fn console_peers(target: &Target) -> Option<Vec<NetworkPolicyPeer>> {
+    let (api, _) = target.served_apis().find(|(api, _)| api.console.is_some())?;
     let limited =
-        cluster.listeners.iter().filter(|it| api.uses(it) && !it.network_policy.is_empty());
+        target.listeners.iter().filter(|it| api.uses(it) && !it.network_policy.is_empty());
     limited.map(clients).reduce(|mut common, other| {
         common.retain(|peer| other.contains(peer));
         common
     })
 }
 
-fn console_rule(cluster: &Target) -> Option<NetworkPolicyIngressRule> {
-    let (api, _) = cluster.served_apis().find(|(api, _)| api.console.is_some())?;
-    let peers = console_peers(cluster);
+fn console_rule(target: &Target) -> Option<NetworkPolicyIngressRule> {
+    let (api, _) = target.served_apis().find(|(api, _)| api.console.is_some())?;
+    let peers = console_peers(target);
     // An empty list would admit all sources.
     let is_closed =
-        peers.as_ref().is_some_and(Vec::is_empty) || cluster.closed_ports.contains(&api.kind.port);
+        peers.as_ref().is_some_and(Vec::is_empty) || target.closed_ports.contains(&api.kind.port);
     (!is_closed).then(|| rule(&[api.kind.port], peers))
 }
 
@@ -85,9 +85,9 @@ fn clients(listener: &Listener) -> Vec<NetworkPolicyPeer> {
 }
 
 /// All pods of the cluster.
-pub(super) fn own_pods(cluster: &Target) -> NetworkPolicyPeer {
+pub(super) fn own_pods(target: &Target) -> NetworkPolicyPeer {
     NetworkPolicyPeer {
-        pod_selector: Some(labels::selector(cluster, None)),
+        pod_selector: Some(labels::selector(target, None)),
         ..NetworkPolicyPeer::default()
     }
 }
@@ -120,13 +120,13 @@ fn any_pod() -> NetworkPolicyPeer {
 
 /// Selects the operator's pods by label and namespace, since any pod can set the label. Matches all
 /// namespaces if the operator's is unknown.
-fn operator(cluster: &Target) -> NetworkPolicyPeer {
+fn operator(target: &Target) -> NetworkPolicyPeer {
     let name = ("app.kubernetes.io/name".to_owned(), "barnabas-operator".to_owned());
     NetworkPolicyPeer {
         pod_selector: Some(LabelSelector {
             match_labels: Some(BTreeMap::from([name])),
             ..LabelSelector::default()
         }),
-        ..cluster.operator_namespace.as_deref().map_or_else(any_pod, namespace)
+        ..target.operator_namespace.as_deref().map_or_else(any_pod, namespace)
     }
 }

@@ -72,70 +72,70 @@ const HOST: &str = "kubernetes.io/hostname";
 const GRACE_SECONDS: i64 = 120;
 
 /// The template of a pool's pods.
-pub(crate) fn template(cluster: &Target, pool: &Pool) -> PodTemplateSpec {
+pub(crate) fn template(target: &Target, pool: &Pool) -> PodTemplateSpec {
     let mut annotations = pool.template.metadata.clone().unwrap_or_default().annotations;
-    annotations.insert(CONFIG.to_owned(), properties::text(cluster, pool));
-    annotations.insert(SETTINGS_FINGERPRINT.to_owned(), settings_fingerprint(cluster, pool));
+    annotations.insert(CONFIG.to_owned(), properties::text(target, pool));
+    annotations.insert(SETTINGS_FINGERPRINT.to_owned(), settings_fingerprint(target, pool));
     PodTemplateSpec {
         metadata: Some(ObjectMeta {
-            labels: Some(labels(cluster, pool)),
+            labels: Some(labels(target, pool)),
             annotations: Some(annotations),
             ..ObjectMeta::default()
         }),
-        spec: Some(pod_template::extend(spec(cluster, pool), &pool.template.extensions)),
+        spec: Some(pod_template::extend(spec(target, pool), &pool.template.extensions)),
     }
 }
 
 /// The labels of a pool's pods. The operator's take precedence over the user's.
-pub(super) fn labels(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
+pub(super) fn labels(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut all = pool.template.metadata.clone().unwrap_or_default().labels;
-    all.extend(labels::without_instance(cluster, pool));
+    all.extend(labels::without_instance(target, pool));
     all.extend(labels::roles(pool));
     all
 }
 
 /// Returns the fingerprint of the user's pod settings, excluding the image. It changes only when
 /// the pod template does.
-pub(crate) fn settings_fingerprint(cluster: &Target, pool: &Pool) -> String {
+pub(crate) fn settings_fingerprint(target: &Target, pool: &Pool) -> String {
     let template = &pool.template;
     let has_anti_affinity = |affinity: &Affinity| affinity.pod_anti_affinity.is_some();
     let spreads = template.topology_spread_constraints.is_empty()
         || !template.affinity.as_ref().is_some_and(has_anti_affinity);
-    let topology_key = (has_dynamic_rack(pool) || spreads).then_some(cluster.topology_key.as_str());
-    pod_fingerprint::compute(cluster, pool, topology_key)
+    let topology_key = (has_dynamic_rack(pool) || spreads).then_some(target.topology_key.as_str());
+    pod_fingerprint::compute(target, pool, topology_key)
 }
 
 /// The pod without the user's additions.
-pub(super) fn spec(cluster: &Target, pool: &Pool) -> PodSpec {
+pub(super) fn spec(target: &Target, pool: &Pool) -> PodSpec {
     let template = &pool.template;
     let non_empty = |list: &[_]| (!list.is_empty()).then(|| list.to_vec());
     let spread = if template.topology_spread_constraints.is_empty() {
-        default_spread(cluster, pool)
+        default_spread(target, pool)
     } else {
         template.topology_spread_constraints.clone()
     };
-    let node_selector_labels = image::node_selector(template, cluster.pinned_architecture(pool));
+    let node_selector_labels = image::node_selector(template, target.pinned_architecture(pool));
     PodSpec {
-        service_account_name: Some(service_account::name(cluster)),
+        service_account_name: Some(service_account::name(target)),
         automount_service_account_token: Some(false),
         enable_service_links: Some(false),
         termination_grace_period_seconds: Some(
             template.termination_grace_period_seconds.unwrap_or(GRACE_SECONDS),
         ),
-        security_context: Some(pod_security(cluster)),
-        image_pull_secrets: non_empty(&cluster.image_pull_secrets),
+        security_context: Some(pod_security(target)),
+        image_pull_secrets: non_empty(&target.image_pull_secrets),
         node_selector: (!node_selector_labels.is_empty()).then_some(node_selector_labels),
         tolerations: (!template.tolerations.is_empty()).then(|| template.tolerations.clone()),
-        affinity: Some(affinity(cluster, pool)),
+        affinity: Some(affinity(target, pool)),
         topology_spread_constraints: Some(spread),
         priority_class_name: template.priority_class_name.clone(),
-        containers: vec![container(cluster, pool)],
-        volumes: Some(volumes(cluster, pool)),
+        containers: vec![container(target, pool)],
+        volumes: Some(volumes(target, pool)),
         ..PodSpec::default()
     }
 }
 
-fn volumes(cluster: &Target, pool: &Pool) -> Vec<Volume> {
+fn volumes(target: &Target, pool: &Pool) -> Vec<Volume> {
     let file = |path: &str, field: String| DownwardAPIVolumeFile {
         path: path.to_owned(),
         field_ref: Some(ObjectFieldSelector {
@@ -153,10 +153,10 @@ fn volumes(cluster: &Target, pool: &Pool) -> Vec<Volume> {
     let mut volumes = vec![volume(CONFIG_VOLUME, vec![properties])];
     if has_dynamic_rack(pool) {
         let written = file(RACK_FILES[0], format!("metadata.annotations['{RACK}']"));
-        let copied = file(RACK_FILES[1], format!("metadata.labels['{}']", cluster.topology_key));
+        let copied = file(RACK_FILES[1], format!("metadata.labels['{}']", target.topology_key));
         volumes.push(volume(RACK_VOLUME, vec![written, copied]));
     }
-    if listeners::has_dynamic_addresses(cluster, pool) {
+    if listeners::has_dynamic_addresses(target, pool) {
         let written = file(ADDRESSES_FILE, format!("metadata.annotations['{ADVERTISED}']"));
         volumes.push(volume(ADDRESSES_VOLUME, vec![written]));
     }
@@ -170,20 +170,20 @@ fn volumes(cluster: &Target, pool: &Pool) -> Vec<Volume> {
         }),
         ..Volume::default()
     };
-    if cluster.stage != TlsStage::Plaintext {
-        volumes.push(secret(TLS_VOLUME, cluster.tls_secret(), None));
+    if target.stage != TlsStage::Plaintext {
+        volumes.push(secret(TLS_VOLUME, target.tls_secret(), None));
     }
-    if cluster.runs_links && pool.broker {
-        volumes.push(secret(LINKS_VOLUME, links_secret(&cluster.name), Some(true)));
+    if target.runs_links && pool.broker {
+        volumes.push(secret(LINKS_VOLUME, links_secret(&target.name), Some(true)));
     }
-    volumes.extend(service_account::is_mounted(cluster, pool).then(service_account::volume));
-    volumes.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::volume));
+    volumes.extend(service_account::is_mounted(target, pool).then(service_account::volume));
+    volumes.extend(bucket::secrets(target, pool).iter().map(MountedSecret::volume));
     volumes
 }
 
 /// The Secret with the credentials of a cluster's links, which the link worker creates on demand.
-pub(crate) fn links_secret(cluster: &str) -> String {
-    format!("{cluster}-links")
+pub(crate) fn links_secret(cluster_name: &str) -> String {
+    format!("{cluster_name}-links")
 }
 
 /// Whether a pod mounts the credentials of cluster links.
@@ -204,7 +204,7 @@ fn has_dynamic_rack(pool: &Pool) -> bool {
     pool.broker && pool.rack.is_none()
 }
 
-fn container(cluster: &Target, pool: &Pool) -> Container {
+fn container(target: &Target, pool: &Pool) -> Container {
     let quantities = |map: &BTreeMap<String, Quantity>| (!map.is_empty()).then(|| map.clone());
     let mount = |name: &str, path: &str, read_only: bool| VolumeMount {
         name: name.to_owned(),
@@ -215,22 +215,22 @@ fn container(cluster: &Target, pool: &Pool) -> Container {
     let mut mounts =
         vec![mount(DATA_VOLUME, DATA_MOUNT, false), mount(CONFIG_VOLUME, CONFIG_MOUNT, true)];
     mounts.extend(has_dynamic_rack(pool).then(|| mount(RACK_VOLUME, RACK_MOUNT, true)));
-    let is_dynamic = listeners::has_dynamic_addresses(cluster, pool);
+    let is_dynamic = listeners::has_dynamic_addresses(target, pool);
     mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
-    let has_tls = cluster.stage != TlsStage::Plaintext;
+    let has_tls = target.stage != TlsStage::Plaintext;
     mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
-    let has_links = cluster.runs_links && pool.broker;
+    let has_links = target.runs_links && pool.broker;
     mounts.extend(has_links.then(|| mount(LINKS_VOLUME, LINKS_MOUNT, true)));
-    let has_token = service_account::is_mounted(cluster, pool);
+    let has_token = service_account::is_mounted(target, pool);
     mounts.extend(has_token.then(|| mount(service_account::VOLUME, service_account::MOUNT, true)));
-    mounts.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::mount));
+    mounts.extend(bucket::secrets(target, pool).iter().map(MountedSecret::mount));
     Container {
         name: image::CONTAINER.to_owned(),
-        image: Some(cluster.image.clone()),
-        image_pull_policy: Some(cluster.image_pull_policy.clone()),
-        args: Some(arguments(cluster, pool)),
-        env: Some(environment(cluster, pool)),
-        ports: Some(ports(cluster, pool)),
+        image: Some(target.image.clone()),
+        image_pull_policy: Some(target.image_pull_policy.clone()),
+        args: Some(arguments(target, pool)),
+        env: Some(environment(target, pool)),
+        ports: Some(ports(target, pool)),
         resources: Some(ResourceRequirements {
             requests: quantities(&pool.resources.requests),
             limits: quantities(&pool.resources.limits),
@@ -248,17 +248,17 @@ fn container(cluster: &Target, pool: &Pool) -> Container {
 }
 
 /// The kubelet fills in `$(…)`.
-fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
+fn arguments(target: &Target, pool: &Pool) -> Vec<String> {
     let mut arguments = vec![
         "run".to_owned(),
         format!("--config={CONFIG_MOUNT}/{CONFIG_FILE}"),
-        format!("--cluster-id={}", cluster.id),
+        format!("--cluster-id={}", target.id),
         format!("--http=[::]:{HTTP_PORT}"),
         "--override=node.id=$(NODE_ID)".to_owned(),
         format!("--override=controller.quorum.bootstrap.servers=$({CONTROLLERS})"),
     ];
-    let advertised = listeners::of_pool(cluster, pool).into_iter().map(|(name, port)| {
-        let (host, port) = listeners::address(cluster, &name, port, "$(NODE_ID)", "$(POD_NAME)");
+    let advertised = listeners::of_pool(target, pool).into_iter().map(|(name, port)| {
+        let (host, port) = listeners::address(target, &name, port, "$(NODE_ID)", "$(POD_NAME)");
         format!("{name}://{host}:{port}")
     });
     let advertised: Vec<String> = advertised.collect();
@@ -268,19 +268,19 @@ fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
     }
     if pool.controller {
         arguments.push(format!("--initial-controllers=$({VOTERS})"));
-        arguments.extend((!cluster.scaling.auto_join).then(|| NO_AUTO_JOIN.to_owned()));
+        arguments.extend((!target.scaling.auto_join).then(|| NO_AUTO_JOIN.to_owned()));
     }
     if has_dynamic_rack(pool) {
         arguments.extend(RACK_FILES.map(|file| format!("--rack-file={RACK_MOUNT}/{file}")));
     }
-    if listeners::has_dynamic_addresses(cluster, pool) {
+    if listeners::has_dynamic_addresses(target, pool) {
         arguments.push(format!("--advertised-file={ADDRESSES_MOUNT}/{ADDRESSES_FILE}"));
     }
     arguments
 }
 
 /// Builds the environment, which is resolved at each container start.
-fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
+fn environment(target: &Target, pool: &Pool) -> Vec<EnvVar> {
     let from_map = |name: &str, key: &str, optional: Option<bool>| EnvVar {
         name: name.to_owned(),
         value_from: Some(EnvVarSource {
@@ -301,16 +301,16 @@ fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
     variables
         .extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS, None)));
     // Not an argument, which earlier images would reject.
-    variables.extend(cluster.initial_metadata_version.clone().map(|version| EnvVar {
+    variables.extend(target.initial_metadata_version.clone().map(|version| EnvVar {
         name: "BARNABAS_RELEASE_VERSION".to_owned(),
         value: Some(version),
         ..EnvVar::default()
     }));
-    if cluster.runs_links && pool.broker {
+    if target.runs_links && pool.broker {
         let (name, value) = (LINKS_VARIABLE.to_owned(), Some(LINKS_MOUNT.to_owned()));
         variables.push(EnvVar { name, value, value_from: None });
     }
-    if let Some(hold) = cluster.client_hold.as_ref().filter(|_| pool.broker && pool.replicas > 0) {
+    if let Some(hold) = target.client_hold.as_ref().filter(|_| pool.broker && pool.replicas > 0) {
         let (name, value) = (HOLD_VARIABLE.to_owned(), Some(hold.token.clone()));
         variables.push(EnvVar { name, value, value_from: None });
         variables.push(from_map("BARNABAS_RELEASED_TOKEN", config_map::RELEASED_TOKEN, Some(true)));
@@ -318,7 +318,7 @@ fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
     variables
 }
 
-fn ports(cluster: &Target, pool: &Pool) -> Vec<ContainerPort> {
+fn ports(target: &Target, pool: &Pool) -> Vec<ContainerPort> {
     let port = |name: &str, port: i32| ContainerPort {
         name: Some(name.to_owned()),
         container_port: port,
@@ -331,8 +331,8 @@ fn ports(cluster: &Target, pool: &Pool) -> Vec<ContainerPort> {
     }
     if pool.broker {
         ports.push(port("replication", super::REPLICATION_PORT));
-        ports.extend(cluster.listeners.iter().map(|listener| port(&listener.name, listener.port)));
-        ports.extend(cluster.served_apis().map(|(api, _)| port(api.kind.port_name, api.kind.port)));
+        ports.extend(target.listeners.iter().map(|listener| port(&listener.name, listener.port)));
+        ports.extend(target.served_apis().map(|(api, _)| port(api.kind.port_name, api.kind.port)));
     }
     ports
 }
@@ -365,17 +365,17 @@ fn probe(path: &str, period_seconds: i32, failures: i32) -> Probe {
     }
 }
 
-fn pod_security(cluster: &Target) -> PodSecurityContext {
+fn pod_security(target: &Target) -> PodSecurityContext {
     PodSecurityContext {
         fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-        ..pod_context((!cluster.assigned_users).then_some(USER))
+        ..pod_context((!target.assigned_users).then_some(USER))
     }
 }
 
 /// Spreads pods over racks, then hosts, on a best-effort basis so that single-zone clusters run.
 /// Rack spreading spans all pools. Controllers are spread separately, since no zone may hold a
 /// majority.
-fn default_spread(cluster: &Target, pool: &Pool) -> Vec<TopologySpreadConstraint> {
+fn default_spread(target: &Target, pool: &Pool) -> Vec<TopologySpreadConstraint> {
     let role = if pool.controller { labels::CONTROLLER } else { labels::BROKER };
     let constraint = |key: &str, selector: LabelSelector| TopologySpreadConstraint {
         max_skew: 1,
@@ -384,17 +384,17 @@ fn default_spread(cluster: &Target, pool: &Pool) -> Vec<TopologySpreadConstraint
         label_selector: Some(selector),
         ..TopologySpreadConstraint::default()
     };
-    let racks = constraint(&cluster.topology_key, labels::selector_of_role(cluster, role));
+    let racks = constraint(&target.topology_key, labels::selector_of_role(target, role));
     // Kubernetes rejects two constraints with the same topology key.
-    let hosts = (cluster.topology_key != HOST)
-        .then(|| constraint(HOST, labels::selector(cluster, Some(pool))));
+    let hosts = (target.topology_key != HOST)
+        .then(|| constraint(HOST, labels::selector(target, Some(pool))));
     iter::once(racks).chain(hosts).collect()
 }
 
 /// Returns the user's affinity, with a default anti-affinity if it has none. The default prefers
 /// one node per host across the cluster, and one per rack within the pool, since a topic may be
 /// restricted to the pool.
-fn affinity(cluster: &Target, pool: &Pool) -> Affinity {
+fn affinity(target: &Target, pool: &Pool) -> Affinity {
     let anti_affinity_term =
         |weight: i32, key: &str, selector: LabelSelector| WeightedPodAffinityTerm {
             weight,
@@ -405,8 +405,8 @@ fn affinity(cluster: &Target, pool: &Pool) -> Affinity {
             },
         };
     let terms = vec![
-        anti_affinity_term(100, HOST, labels::selector(cluster, None)),
-        anti_affinity_term(50, &cluster.topology_key, labels::selector(cluster, Some(pool))),
+        anti_affinity_term(100, HOST, labels::selector(target, None)),
+        anti_affinity_term(50, &target.topology_key, labels::selector(target, Some(pool))),
     ];
     let mut affinity = pool.template.affinity.clone().unwrap_or_default();
     affinity.pod_anti_affinity.get_or_insert_with(|| PodAntiAffinity {

@@ -12,7 +12,7 @@ use crate::cluster::spec::Spec;
 ///
 /// There is only one budget, with the fields that every release writes. After a rollback, the
 /// earlier operator then replaces all of it, whereas a second budget would fail every eviction.
-pub(crate) fn build(cluster: &Spec, budget: &Budget) -> PodDisruptionBudget {
+pub(crate) fn build(spec: &Spec, budget: &Budget) -> PodDisruptionBudget {
     let exclusion = (!budget.exempt.is_empty()).then(|| LabelSelectorRequirement {
         key: POD_NAME.to_owned(),
         operator: "NotIn".to_owned(),
@@ -21,10 +21,10 @@ pub(crate) fn build(cluster: &Spec, budget: &Budget) -> PodDisruptionBudget {
     let match_expressions = exclusion.map(|it| vec![it]);
     let policy = if budget.exempts_unready { ALWAYS_ALLOW } else { "IfHealthyBudget" };
     PodDisruptionBudget {
-        metadata: super::metadata(cluster, &cluster.name, None),
+        metadata: super::metadata(spec, &spec.name, None),
         spec: Some(PodDisruptionBudgetSpec {
             max_unavailable: Some(IntOrString::Int(budget.is_open.into())),
-            selector: Some(LabelSelector { match_expressions, ..labels::selector(cluster, None) }),
+            selector: Some(LabelSelector { match_expressions, ..labels::selector(spec, None) }),
             unhealthy_pod_eviction_policy: Some(policy.to_owned()),
             ..PodDisruptionBudgetSpec::default()
         }),

@@ -17,13 +17,13 @@ use crate::fingerprint;
 
 /// Hashes the settings that affect the pods, except for the image, which is compared directly.
 /// `topology_key` is `None` if the pods do not use it.
-pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>) -> String {
-    let listeners: Vec<Value> = cluster.listeners.iter().map(listener).collect();
+pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) -> String {
+    let listeners: Vec<Value> = target.listeners.iter().map(listener).collect();
     let cluster_settings = (
-        cluster.image_pull_policy.as_str(),
-        &cluster.image_pull_secrets,
+        target.image_pull_policy.as_str(),
+        &target.image_pull_secrets,
         listeners,
-        defaults::for_file(cluster, pool),
+        defaults::for_file(target, pool),
         topology_key,
     );
     let Resources { requests, limits } = &pool.resources;
@@ -32,23 +32,23 @@ pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>)
     let pool_settings = (resources, &pool.rack, template(&pool.template));
     let mut text = json!([cluster_settings, pool_settings]).to_string();
     // Without a TLS listener, the stage does not follow from the user's settings.
-    if cluster.has_tls() {
-        text.push_str(match cluster.stage {
+    if target.has_tls() {
+        text.push_str(match target.stage {
             TlsStage::Plaintext => "",
             TlsStage::AcceptsTls => "Understood",
             TlsStage::PrefersTls => "Used",
             TlsStage::TlsOnly => "Closed",
         });
     }
-    for (api, _) in http_apis::of_pool(cluster, pool) {
+    for (api, _) in http_apis::of_pool(target, pool) {
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
         text.extend(api.console.as_ref().map(|console| json!(console).to_string()));
     }
-    text.extend(cluster.console_token_url().filter(|_| pool.broker));
+    text.extend(target.console_token_url().filter(|_| pool.broker));
     // This JSON is persisted, so its names are stable.
-    text.extend(cluster.bucket.as_ref().map(|settings| json!(settings).to_string()));
+    text.extend(target.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));
-    text.extend((cluster.runs_links && pool.broker).then_some("links"));
+    text.extend((target.runs_links && pool.broker).then_some("links"));
     fingerprint::compute(&text)
 }
 

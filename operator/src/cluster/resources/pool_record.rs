@@ -8,12 +8,12 @@ use super::{ADMITTED, POOL_SPEC};
 use crate::cluster::spec::Pool;
 use crate::cluster::target::Target;
 
-pub(super) fn metadata(cluster: &Target, pool: &Pool) -> ObjectMeta {
-    let mut metadata = super::metadata(cluster, &pool.full_name, Some(pool));
+pub(super) fn metadata(target: &Target, pool: &Pool) -> ObjectMeta {
+    let mut metadata = super::metadata(target, &pool.full_name, Some(pool));
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.insert(POOL_SPEC.to_owned(), json!(record(pool)).to_string());
     annotations
-        .extend(cluster.admitted.as_ref().map(|it| (ADMITTED.to_owned(), it.annotation(pool))));
+        .extend(target.admitted.as_ref().map(|it| (ADMITTED.to_owned(), it.annotation(pool))));
     metadata
 }
 

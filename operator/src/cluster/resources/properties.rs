@@ -15,19 +15,19 @@ use crate::cluster::target::Target;
 use crate::cluster::target::defaults;
 
 /// Renders the file deterministically.
-pub(super) fn text(cluster: &Target, pool: &Pool) -> String {
+pub(super) fn text(target: &Target, pool: &Pool) -> String {
     let mut text = String::new();
-    for (name, value) in properties(cluster, pool) {
+    for (name, value) in properties(target, pool) {
         let _ = writeln!(text, "{name}={}", escaped(&value));
     }
     text
 }
 
 /// Returns the configs by name.
-pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
-    let mut properties = defaults::for_file(cluster, pool);
+pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
+    let mut properties = defaults::for_file(target, pool);
     properties.retain(|name, _| !tls_configs::PER_LISTENER.contains(&name.as_str()));
-    properties.extend(managed(cluster, pool).map(|(name, value)| (name.to_owned(), value)));
+    properties.extend(managed(target, pool).map(|(name, value)| (name.to_owned(), value)));
     if pool.controller {
         properties.insert("controller.quorum.auto.join.enable".to_owned(), true.to_string());
     }
@@ -38,13 +38,13 @@ pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, Stri
         let name = "inter.broker.listener.name".to_owned();
         properties.insert(name, REPLICATION.to_owned());
     }
-    properties.extend(security::properties(cluster, pool));
-    properties.extend(http_apis::properties(cluster, pool));
-    properties.extend(bucket::properties(cluster, pool));
+    properties.extend(security::properties(target, pool));
+    properties.extend(http_apis::properties(target, pool));
+    properties.extend(bucket::properties(target, pool));
     properties
 }
 
-fn managed(cluster: &Target, pool: &Pool) -> [(&'static str, String); 5] {
+fn managed(target: &Target, pool: &Pool) -> [(&'static str, String); 5] {
     let roles: Vec<&str> = [("broker", pool.broker), ("controller", pool.controller)]
         .into_iter()
         .filter_map(|(role, has)| has.then_some(role))
@@ -52,8 +52,8 @@ fn managed(cluster: &Target, pool: &Pool) -> [(&'static str, String); 5] {
     [
         ("process.roles", roles.join(",")),
         ("controller.listener.names", CONTROLLER.to_owned()),
-        ("listener.security.protocol.map", security::protocols(cluster)),
-        ("listeners", listeners::sockets(cluster, pool)),
+        ("listener.security.protocol.map", security::protocols(target)),
+        ("listeners", listeners::sockets(target, pool)),
         ("log.dirs", DATA_DIR.to_owned()),
     ]
 }

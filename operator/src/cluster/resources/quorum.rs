@@ -16,23 +16,23 @@ use crate::cluster::target::Target;
 const BOOTSTRAP_PER_POOL: i32 = 5;
 
 /// Returns `controller.quorum.bootstrap.servers`.
-pub(super) fn bootstrap_servers(cluster: &Target) -> String {
+pub(super) fn bootstrap_servers(target: &Target) -> String {
     let is_listed = |id: i32, pool: &Pool| {
-        id < pool.first_node_id + BOOTSTRAP_PER_POOL || cluster.known_voters.contains(&id)
+        id < pool.first_node_id + BOOTSTRAP_PER_POOL || target.known_voters.contains(&id)
     };
-    let servers = controllers(cluster, is_listed).into_iter().map(|(_, address)| address);
+    let servers = controllers(target, is_listed).into_iter().map(|(_, address)| address);
     servers.collect::<Vec<_>>().join(",")
 }
 
 /// Returns the value of `--initial-controllers`, which is empty once the quorum has formed.
-pub(super) fn initial_controllers(cluster: &Target) -> String {
+pub(super) fn initial_controllers(target: &Target) -> String {
     // A new quorum would make recovered brokers delete the partitions that it does not know.
-    if cluster.quorum_formed || cluster.requested_id.is_some() {
+    if target.quorum_formed || target.requested_id.is_some() {
         return String::new();
     }
     let voter =
-        |(id, address): (i32, String)| format!("{id}@{address}:{}", directory_id(&cluster.id, id));
-    let voters = controllers(cluster, |id, _| cluster.voters.contains(&id));
+        |(id, address): (i32, String)| format!("{id}@{address}:{}", directory_id(&target.id, id));
+    let voters = controllers(target, |id, _| target.voters.contains(&id));
     voters.into_iter().map(voter).collect::<Vec<_>>().join(",")
 }
 
@@ -42,11 +42,11 @@ pub(crate) fn voter_listener(host: &str) -> Listener {
     Listener { name: CONTROLLER.to_owned(), host: host.to_owned(), port }
 }
 
-fn controllers(cluster: &Target, filter: impl Fn(i32, &Pool) -> bool) -> Vec<(i32, String)> {
-    let controllers = cluster.nodes().filter(|(id, pool)| pool.controller && filter(*id, pool));
+fn controllers(target: &Target, filter: impl Fn(i32, &Pool) -> bool) -> Vec<(i32, String)> {
+    let controllers = target.nodes().filter(|(id, pool)| pool.controller && filter(*id, pool));
     controllers
         .map(|(id, pool)| {
-            (id, format!("{}:{CONTROLLER_PORT}", headless_service::host(cluster, &pool.pod(id))))
+            (id, format!("{}:{CONTROLLER_PORT}", headless_service::host(target, &pool.pod(id))))
         })
         .collect()
 }
@@ -104,8 +104,8 @@ mod tests {
 
     #[test]
     fn forms_quorum_once() {
-        let mut cluster = three_node_cluster();
-        cluster.quorum_formed = true;
-        assert_eq!(initial_controllers(&cluster), "");
+        let mut target = three_node_cluster();
+        target.quorum_formed = true;
+        assert_eq!(initial_controllers(&target), "");
     }
 }

@@ -74,10 +74,10 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
 }
 
 /// The protocol of each listener: `listener.security.protocol.map`.
-pub(super) fn protocols(cluster: &Target) -> String {
+pub(super) fn protocols(target: &Target) -> String {
     let internal =
-        [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", cluster.stage.protocol()));
-    let clients = cluster
+        [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", target.stage.protocol()));
+    let clients = target
         .listeners
         .iter()
         .map(|listener| format!("{}:{}", name_of(listener), protocol(listener)));
@@ -94,16 +94,15 @@ fn protocol(listener: &Listener) -> &'static str {
 }
 
 /// The other security properties of a pool's nodes.
-pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
+pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
-    if cluster.stage == TlsStage::Plaintext {
+    if target.stage == TlsStage::Plaintext {
         return properties;
     }
     let mut set = |name: String, value: String| properties.insert(name, value);
     set("ssl.keystore.location".to_owned(), format!("{MOUNT}/{NODE}"));
     set("ssl.truststore.location".to_owned(), format!("{MOUNT}/{NODES_CA}"));
-    if cluster.listeners.iter().any(|listener| listener.effective_type() != ListenerType::Internal)
-    {
+    if target.listeners.iter().any(|listener| listener.effective_type() != ListenerType::Internal) {
         // External addresses change over time.
         set("ssl.allow.san.changes".to_owned(), true.to_string());
     }
@@ -114,39 +113,38 @@ pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, Stri
     for name in internal.clone() {
         set(listener_config(name, "ssl.client.auth"), "required".to_owned());
     }
-    if let Some(second) = cluster.stage.second_protocol() {
+    if let Some(second) = target.stage.second_protocol() {
         let map: Vec<String> = internal.map(|name| format!("{name}:{second}")).collect();
         set(MIGRATION.to_owned(), map.join(","));
     }
-    for listener in cluster.listeners.iter().filter(|_| pool.broker) {
+    for listener in target.listeners.iter().filter(|_| pool.broker) {
         let name = name_of(listener);
         for (config, value) in custom_certificate(listener) {
             set(listener_config(&name, config), value);
         }
-        for (config, value) in tls_configs::of_spec(&cluster.config).filter(|_| listener.has_tls())
-        {
+        for (config, value) in tls_configs::of_spec(&target.config).filter(|_| listener.has_tls()) {
             set(listener_config(&name, config), value.clone());
         }
-        for (config, value) in authentication(cluster, listener) {
+        for (config, value) in authentication(target, listener) {
             set(listener_config(&name, config), value);
         }
     }
     let urls: BTreeSet<&str> =
-        cluster.listeners.iter().filter_map(jwks_url).chain(cluster.console_token_url()).collect();
+        target.listeners.iter().filter_map(jwks_url).chain(target.console_token_url()).collect();
     if pool.broker && !urls.is_empty() {
         set(ALLOWED_URLS.to_owned(), Vec::from_iter(urls).join(","));
     }
     // Without an authorizer, restored ACLs cannot be revoked, and would apply once there is one.
-    if cluster.has_users() || cluster.has_restore_source() {
+    if target.has_users() || target.has_restore_source() {
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         set("authorizer.class.name".to_owned(), class.to_owned());
-        set("super.users".to_owned(), super_users(cluster));
+        set("super.users".to_owned(), super_users(target));
     }
     properties
 }
 
 /// Returns the properties that authenticate a listener's clients.
-fn authentication(cluster: &Target, listener: &Listener) -> Vec<(&'static str, String)> {
+fn authentication(target: &Target, listener: &Listener) -> Vec<(&'static str, String)> {
     use ListenerAuthenticationType::{Oauth, ScramSha256, ScramSha512, ServiceAccount, Tls};
     match listener.authentication_type() {
         None => Vec::new(),
@@ -155,7 +153,7 @@ fn authentication(cluster: &Target, listener: &Listener) -> Vec<(&'static str, S
             ("ssl.client.auth", "required".to_owned()),
             ("ssl.principal.mapping.rules", SHORT_NAMES.to_owned()),
         ],
-        Some(ServiceAccount) => tokens(cluster).into(),
+        Some(ServiceAccount) => tokens(target).into(),
         Some(Oauth) => {
             listener.oauth().into_iter().flat_map(|it| oauth_tokens(&listener.name, it)).collect()
         }
@@ -201,12 +199,12 @@ fn trusted(listener: &Listener) -> String {
 
 /// Returns the properties that validate ServiceAccount tokens. The audience is cluster-specific, so
 /// another cluster cannot replay them.
-fn tokens(cluster: &Target) -> [(&'static str, String); 5] {
+fn tokens(target: &Target) -> [(&'static str, String); 5] {
     let login = format!(
         "{BEARER_MODULE} required ssl.truststore.location=\"{}\";",
         service_account::file(service_account::CA_FILE)
     );
-    let audience = format!("{}.{}.svc", cluster.bootstrap_service(), cluster.namespace);
+    let audience = format!("{}.{}.svc", target.bootstrap_service(), target.namespace);
     [
         (MECHANISMS, "OAUTHBEARER".to_owned()),
         (JAAS, login),
@@ -253,10 +251,10 @@ pub(super) fn issuer_file(listener: &str) -> String {
 
 /// Returns `super.users`: the nodes and the operator. Includes `User:ANONYMOUS` while a listener
 /// has no authentication or the TLS migration is incomplete.
-fn super_users(cluster: &Target) -> String {
-    let names = [cluster.node_subject(), cluster.operator_subject()];
+fn super_users(target: &Target) -> String {
+    let names = [target.node_subject(), target.operator_subject()];
     let mut users: Vec<String> = names.iter().map(|name| format!("User:CN={name}")).collect();
-    if cluster.stage != TlsStage::TlsOnly || cluster.open_listeners().next().is_some() {
+    if target.stage != TlsStage::TlsOnly || target.open_listeners().next().is_some() {
         users.push("User:ANONYMOUS".to_owned());
     }
     users.join(";")
@@ -288,7 +286,7 @@ mod tests {
     }
 
     fn secured(stage: TlsStage, is_open: bool) -> Target {
-        let mut cluster = cluster(|raw| {
+        let mut target = cluster(|raw| {
             if !is_open {
                 raw.spec.listeners.clear();
             }
@@ -297,8 +295,8 @@ mod tests {
                 listener("by-key", 9094, Some(ListenerAuthenticationType::Tls)),
             ]);
         });
-        cluster.stage = stage;
-        cluster
+        target.stage = stage;
+        target
     }
 
     #[test]
@@ -306,11 +304,10 @@ mod tests {
         for stage in
             [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly]
         {
-            for cluster in
-                [secured(stage, true), Target { stage, ..dedicated_controller_cluster() }]
+            for target in [secured(stage, true), Target { stage, ..dedicated_controller_cluster() }]
             {
-                for pool in &cluster.pools {
-                    assert_eq!(stage_of(&text(&cluster, pool)), stage);
+                for pool in &target.pools {
+                    assert_eq!(stage_of(&text(&target, pool)), stage);
                 }
             }
         }
@@ -324,8 +321,8 @@ mod tests {
 
     #[test]
     fn all_listeners_require_authentication() {
-        let cluster = secured(TlsStage::TlsOnly, false);
-        let text = text(&cluster, &cluster.pools[0]);
+        let target = secured(TlsStage::TlsOnly, false);
+        let text = text(&target, &target.pools[0]);
         for line in [
             "listener.security.protocol.map=CONTROLLER:SSL,REPLICATION:SSL,BY_PASSWORD:SASL_SSL,\
              BY_KEY:SSL",
@@ -344,8 +341,8 @@ mod tests {
     #[test]
     fn restore_enables_authorizer_and_keeps_open_listeners_open() {
         let config = |edit: fn(&mut barnabas_crds::KafkaCluster)| {
-            let cluster = Target { stage: TlsStage::TlsOnly, ..cluster(edit) };
-            text(&cluster, &cluster.pools[0])
+            let target = Target { stage: TlsStage::TlsOnly, ..cluster(edit) };
+            text(&target, &target.pools[0])
         };
         assert!(!config(with_bucket).contains("authorizer.class.name"));
         let restored = config(with_restore);
@@ -355,9 +352,9 @@ mod tests {
 
     #[test]
     fn listener_serves_custom_certificate() {
-        let mut cluster = secured(TlsStage::TlsOnly, false);
-        cluster.listeners[0].certificate = Some("example".to_owned());
-        let text = text(&cluster, &cluster.pools[0]);
+        let mut target = secured(TlsStage::TlsOnly, false);
+        target.listeners[0].certificate = Some("example".to_owned());
+        let text = text(&target, &target.pools[0]);
         for line in [
             "listener.name.by_password.ssl.keystore.location=\
              /etc/barnabas-tls/listener-by-password.pem",
@@ -371,9 +368,9 @@ mod tests {
 
     #[test]
     fn tls_versions_apply_to_clients_and_not_between_nodes() {
-        let mut cluster = secured(TlsStage::TlsOnly, true);
-        cluster.config.insert("ssl.enabled.protocols".to_owned(), "TLSv1.3".to_owned());
-        let text = text(&cluster, &cluster.pools[0]);
+        let mut target = secured(TlsStage::TlsOnly, true);
+        target.config.insert("ssl.enabled.protocols".to_owned(), "TLSv1.3".to_owned());
+        let text = text(&target, &target.pools[0]);
         let lines: Vec<&str> = text.lines().filter(|line| line.contains("TLSv1.3")).collect();
         let expected = [
             "listener.name.by_key.ssl.enabled.protocols=TLSv1.3",
@@ -384,10 +381,10 @@ mod tests {
 
     #[test]
     fn listener_trusts_custom_client_ca() {
-        let mut cluster = secured(TlsStage::TlsOnly, false);
-        let authentication = cluster.listeners[1].authentication.as_mut().unwrap();
+        let mut target = secured(TlsStage::TlsOnly, false);
+        let authentication = target.listeners[1].authentication.as_mut().unwrap();
         authentication.authority = Some("partners".to_owned());
-        let text = text(&cluster, &cluster.pools[0]);
+        let text = text(&target, &target.pools[0]);
         let line = "listener.name.by_key.ssl.truststore.location=\
                     /etc/barnabas-tls/listener-by-key.clients";
         assert!(text.lines().any(|found| found == line), "{text}");
@@ -396,12 +393,12 @@ mod tests {
 
     #[test]
     fn tokens_of_service_accounts_are_for_this_cluster_only() {
-        let mut cluster = cluster(|raw| {
+        let mut target = cluster(|raw| {
             let type_ = ListenerAuthenticationType::ServiceAccount;
             raw.spec.listeners = vec![listener("by-token", 9093, Some(type_))];
         });
-        cluster.stage = TlsStage::TlsOnly;
-        let text = text(&cluster, &cluster.pools[0]);
+        target.stage = TlsStage::TlsOnly;
+        let text = text(&target, &target.pools[0]);
         for line in [
             "listener.name.by_token.sasl.enabled.mechanisms=OAUTHBEARER",
             "listener.name.by_token.sasl.oauthbearer.expected.audience=events-bootstrap.kafka.svc",
@@ -417,7 +414,7 @@ mod tests {
     #[test]
     fn anonymous_is_super_user_while_a_listener_is_unauthenticated() {
         let anonymous_is_super_user =
-            |cluster: &Target| text(cluster, &cluster.pools[0]).contains(";User:ANONYMOUS\n");
+            |target: &Target| text(target, &target.pools[0]).contains(";User:ANONYMOUS\n");
         assert!(anonymous_is_super_user(&secured(TlsStage::TlsOnly, true)));
         assert!(
             anonymous_is_super_user(&secured(TlsStage::PrefersTls, false)),
@@ -428,9 +425,9 @@ mod tests {
 
     #[test]
     fn omits_client_listener_configs_on_controllers() {
-        let mut cluster = Target { stage: TlsStage::TlsOnly, ..dedicated_controller_cluster() };
-        cluster.listeners = secured(TlsStage::TlsOnly, false).spec.settings.listeners;
-        let text = text(&cluster, &cluster.pools[0]);
+        let mut target = Target { stage: TlsStage::TlsOnly, ..dedicated_controller_cluster() };
+        target.listeners = secured(TlsStage::TlsOnly, false).spec.settings.listeners;
+        let text = text(&target, &target.pools[0]);
         assert!(
             !text.contains("listener.name.by_") && !text.contains("name.replication"),
             "{text}"

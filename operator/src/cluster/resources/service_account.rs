@@ -25,9 +25,9 @@ const CA_CONFIG_MAP: &str = "kube-root-ca.crt";
 const TOKEN_SECONDS: i64 = 3600;
 
 /// The ServiceAccount of a cluster's pods.
-pub(super) fn build(cluster: &Target) -> ServiceAccount {
-    let mut metadata = super::metadata(cluster, &name(cluster), None);
-    metadata.annotations = Some(cluster.account_annotations.clone()).filter(|it| !it.is_empty());
+pub(super) fn build(target: &Target) -> ServiceAccount {
+    let mut metadata = super::metadata(target, &name(target), None);
+    metadata.annotations = Some(target.account_annotations.clone()).filter(|it| !it.is_empty());
     ServiceAccount {
         metadata,
         automount_service_account_token: Some(false),
@@ -35,8 +35,8 @@ pub(super) fn build(cluster: &Target) -> ServiceAccount {
     }
 }
 
-pub(super) fn name(cluster: &Spec) -> String {
-    format!("{}-broker", cluster.name)
+pub(super) fn name(spec: &Spec) -> String {
+    format!("{}-broker", spec.name)
 }
 
 /// Returns the path of a file in the volume.
@@ -45,9 +45,9 @@ pub(super) fn file(name: &str) -> String {
 }
 
 /// Whether the nodes of a pool need the token.
-pub(super) fn is_mounted(cluster: &Target, pool: &Pool) -> bool {
+pub(super) fn is_mounted(target: &Target, pool: &Pool) -> bool {
     let tokens = Some(ListenerAuthenticationType::ServiceAccount);
-    pool.broker && cluster.listeners.iter().any(|it| it.authentication_type() == tokens)
+    pool.broker && target.listeners.iter().any(|it| it.authentication_type() == tokens)
 }
 
 /// The volume with the token.

@@ -19,18 +19,18 @@ use crate::cluster::spec::image::DEFAULTS;
 use crate::cluster::target::Target;
 
 /// The StatefulSet of a pool. The ordinal of a pod is the id of its node.
-pub(super) fn build(cluster: &Target, pool: &Pool) -> StatefulSet {
-    let mut metadata = pool_record::metadata(cluster, pool);
+pub(super) fn build(target: &Target, pool: &Pool) -> StatefulSet {
+    let mut metadata = pool_record::metadata(target, pool);
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.insert(REPLICAS.to_owned(), pool.replicas.to_string());
-    annotations.insert(NOMINAL_BROKERS.to_owned(), cluster.nominal_brokers().to_string());
+    annotations.insert(NOMINAL_BROKERS.to_owned(), target.nominal_brokers().to_string());
     if !pool.default_images.is_empty() {
         annotations.insert(DEFAULTS.to_owned(), pool.default_images.join(" "));
     }
     StatefulSet {
         metadata,
         spec: Some(StatefulSetSpec {
-            service_name: Some(cluster.headless_service()),
+            service_name: Some(target.headless_service()),
             replicas: Some(pool.replicas),
             ordinals: Some(StatefulSetOrdinals { start: Some(pool.first_node_id) }),
             pod_management_policy: Some("Parallel".to_owned()),
@@ -45,9 +45,9 @@ pub(super) fn build(cluster: &Target, pool: &Pool) -> StatefulSet {
                 },
             ),
             revision_history_limit: Some(3),
-            selector: labels::selector(cluster, Some(pool)),
-            template: pod::template(cluster, pool),
-            volume_claim_templates: Some(vec![claim(cluster, pool)]),
+            selector: labels::selector(target, Some(pool)),
+            template: pod::template(target, pool),
+            volume_claim_templates: Some(vec![claim(target, pool)]),
             ..StatefulSetSpec::default()
         }),
         ..StatefulSet::default()
@@ -55,14 +55,14 @@ pub(super) fn build(cluster: &Target, pool: &Pool) -> StatefulSet {
 }
 
 /// Builds the PVC template. It records the cluster ID, so that a recreated cluster reuses the data.
-fn claim(cluster: &Target, pool: &Pool) -> PersistentVolumeClaim {
+fn claim(target: &Target, pool: &Pool) -> PersistentVolumeClaim {
     let size = BTreeMap::from([("storage".to_owned(), pool.volume_size.clone())]);
     let custom = pool.claim_metadata.as_ref();
-    let mut annotations = BTreeMap::from([(CLUSTER_ID.to_owned(), cluster.id.clone())]);
+    let mut annotations = BTreeMap::from([(CLUSTER_ID.to_owned(), target.id.clone())]);
     annotations.extend(custom.map(|it| (CLAIM_METADATA.to_owned(), json!(it).to_string())));
     let metadata = ObjectMeta {
         name: Some(pod::DATA_VOLUME.to_owned()),
-        labels: Some(labels::without_instance(cluster, pool)),
+        labels: Some(labels::without_instance(target, pool)),
         annotations: Some(annotations),
         ..ObjectMeta::default()
     };

@@ -52,9 +52,9 @@ fn configures_links_from_request_until_level_is_lowered() {
 
 #[test]
 fn every_built_object_is_observed() {
-    for cluster in [cluster(|_| {}), dedicated_controller_cluster()] {
-        let objects = build(&cluster).into_iter().map(|object| (object.api, object.name));
-        assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
+    for target in [cluster(|_| {}), dedicated_controller_cluster()] {
+        let objects = build(&target).into_iter().map(|object| (object.api, object.name));
+        assert_eq!(objects.collect::<Vec<_>>(), names(&target));
     }
 }
 
@@ -79,16 +79,16 @@ fn pods_meet_restricted_security_standard() {
 
 #[test]
 fn supports_platform_assigned_uids() {
-    let mut cluster = cluster(|_| {});
-    let user = |cluster: &Target| {
-        let rendered = build(cluster);
+    let mut target = cluster(|_| {});
+    let user = |target: &Target| {
+        let rendered = build(target);
         let context = &stateful_set(&rendered)["spec"]["template"]["spec"]["securityContext"];
         assert_eq!(context["runAsNonRoot"], true);
         ["runAsUser", "runAsGroup", "fsGroup"].map(|field| context[field].as_i64())
     };
-    assert_eq!(user(&cluster), [Some(65532); 3]);
-    cluster.assigned_users = true;
-    assert_eq!(user(&cluster), [None; 3]);
+    assert_eq!(user(&target), [Some(65532); 3]);
+    target.assigned_users = true;
+    assert_eq!(user(&target), [None; 3]);
 }
 
 #[test]
@@ -130,26 +130,26 @@ fn config_change_alters_only_pod_annotations() {
 
 #[test]
 fn escapes_java_properties() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         let value = serde_json::from_str(r#"" a\\b""#).unwrap();
         raw.spec.config.insert("max.connections.per.ip.overrides".to_owned(), value);
     });
-    let text = properties::text(&cluster, &cluster.pools[0]);
+    let text = properties::text(&target, &target.pools[0]);
     assert!(text.contains("max.connections.per.ip.overrides=\\ a\\\\b\n"), "{text}");
 }
 
 #[test]
 fn roles_determine_listeners() {
-    let cluster = dedicated_controller_cluster();
-    let (control, brokers) = (&cluster.pools[0], &cluster.pools[1]);
-    let text = properties::text(&cluster, control);
+    let target = dedicated_controller_cluster();
+    let (control, brokers) = (&target.pools[0], &target.pools[1]);
+    let text = properties::text(&target, control);
     assert!(text.contains("\nlisteners=CONTROLLER://:9090\n"), "{text}");
     assert!(text.contains("\nprocess.roles=controller\n"), "{text}");
     assert!(!text.contains("inter.broker.listener.name"), "{text}");
-    let text = properties::text(&cluster, brokers);
+    let text = properties::text(&target, brokers);
     assert!(text.contains("\nlisteners=REPLICATION://:9091,CLIENTS://:9092\n"), "{text}");
     assert!(text.contains("\nprocess.roles=broker\n"), "{text}");
-    let rendered = build(&cluster);
+    let rendered = build(&target);
     let sets: Vec<&Value> = rendered
         .iter()
         .filter(|object| object.api.kind == "StatefulSet")
@@ -171,8 +171,8 @@ fn roles_determine_listeners() {
 #[test]
 fn three_node_defaults_tolerate_one_broker_failure() {
     let has = |text: &str, line: &str| text.lines().any(|found| found == line);
-    let cluster = three_node_cluster();
-    let text = properties::text(&cluster, &cluster.pools[0]);
+    let target = three_node_cluster();
+    let text = properties::text(&target, &target.pools[0]);
     assert!(has(&text, "default.replication.factor=3"), "{text}");
     assert!(has(&text, "min.insync.replicas=2"), "{text}");
     assert!(has(&text, "offsets.topic.replication.factor=3"), "{text}");
@@ -185,8 +185,8 @@ fn three_node_defaults_tolerate_one_broker_failure() {
 /// Checks which pools' pods a rack spread constraint selects.
 #[test]
 fn rack_spreading_spans_pools() {
-    let counts = |cluster: &Target, chosen: usize, other: usize| {
-        let rendered = build(cluster);
+    let counts = |target: &Target, chosen: usize, other: usize| {
+        let rendered = build(target);
         let sets: Vec<&Value> = rendered
             .iter()
             .filter(|object| object.api.kind == "StatefulSet")
@@ -261,10 +261,10 @@ fn waits_for_rack_unless_set_by_pool() {
 
 #[test]
 fn forming_the_quorum_changes_no_pod() {
-    let mut cluster = three_node_cluster();
-    let before = build(&cluster);
-    cluster.quorum_formed = true;
-    let after = build(&cluster);
+    let mut target = three_node_cluster();
+    let before = build(&target);
+    target.quorum_formed = true;
+    let after = build(&target);
     assert_eq!(stateful_set(&before), stateful_set(&after));
     let config = |rendered: &[Rendered]| {
         let map = rendered.iter().find(|object| object.api.kind == "ConfigMap").unwrap();
@@ -337,9 +337,9 @@ fn denies_internal_ports_to_other_namespaces() {
 
 #[test]
 fn admits_operator_by_label_if_namespace_is_unknown() {
-    let mut cluster = three_node_cluster();
-    cluster.operator_namespace = None;
-    let rendered = build(&cluster);
+    let mut target = three_node_cluster();
+    target.operator_namespace = None;
+    let rendered = build(&target);
     let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
     let mut rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
     let replication = rules.find(|rule| rule["ports"][0]["port"] == 9091).unwrap();
@@ -369,7 +369,7 @@ fn routing_and_network_policy_cause_no_restart() {
 
 #[test]
 fn each_broker_has_external_service_and_routes() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         raw.spec.node_pools[0].replicas = 3;
         let listener = json!({
             "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
@@ -383,9 +383,9 @@ fn each_broker_has_external_service_and_routes() {
         });
         raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
     });
-    let rendered = build(&cluster);
+    let rendered = build(&target);
     let objects = rendered.iter().map(|object| (object.api.clone(), object.name.clone()));
-    assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
+    assert_eq!(objects.collect::<Vec<_>>(), names(&target));
     let service = rendered.iter().find(|object| object.name == "events-2-partners").unwrap();
     let spec = &service.value["spec"];
     assert_eq!(spec["selector"]["statefulset.kubernetes.io/pod-name"], "events-brokers-2");

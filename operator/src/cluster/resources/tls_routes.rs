@@ -21,15 +21,15 @@ pub(super) fn api() -> ApiResource {
 }
 
 /// The route to an endpoint, if the listener names a Gateway.
-pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Option<Rendered> {
+pub(super) fn build(target: &Target, endpoint: Endpoint<'_>) -> Option<Rendered> {
     let listener = endpoint.listener;
     let (namespace, gateway) = listener.gateway.as_deref()?.split_once('/')?;
     let host = endpoint.host()?;
-    let (api, name) = (api(), endpoint.name(cluster));
+    let (api, name) = (api(), endpoint.name(target));
     let mut value = json!({
         "apiVersion": api.api_version,
         "kind": api.kind,
-        "metadata": endpoint.metadata(cluster),
+        "metadata": endpoint.metadata(target),
         "spec": {
             "parentRefs": [{"namespace": namespace, "name": gateway}],
             "hostnames": [host],

@@ -101,18 +101,18 @@ pub(super) enum Update {
     Current,
 }
 
-pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterState) -> Facts {
-    let (cluster, observed, live) = (&target.cluster, &state.observed, state.live.as_ref());
-    let all = nodes(cluster, observed);
+pub(super) fn gather(request: &Request, desired: &DesiredState, state: &ClusterState) -> Facts {
+    let (target, observed, live) = (&desired.target, &state.observed, state.live.as_ref());
+    let all = nodes(target, observed);
     let mut lagging: BTreeMap<i32, usize> = BTreeMap::new();
     for partition in live.into_iter().flat_map(KafkaState::under_replicated) {
         partition.out_of_sync_replicas().for_each(|id| *lagging.entry(id).or_default() += 1);
     }
-    let mut gated = cluster.clone();
+    let mut gated = target.clone();
     let mut facts = BTreeMap::new();
-    let cached = cached_by_clients(cluster, observed);
-    for (node, (id, pool)) in all.iter().zip(cluster.nodes()) {
-        if !cluster.gate.admits_all() {
+    let cached = cached_by_clients(target, observed);
+    for (node, (id, pool)) in all.iter().zip(target.nodes()) {
+        if !target.gate.admits_all() {
             gated.gate = RolloutGate::Canary(id);
         }
         let lagging = lagging.get(&id).copied().unwrap_or_default();
@@ -124,41 +124,41 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
     }
     gated.gate = RolloutGate::Open;
     let next_restart = match restarts::propose(&gated, state, &all, &BTreeSet::new()).1 {
-        RollAction::Restart { pod, .. } => cluster.pools.iter().find_map(|it| it.node_id(&pod)),
+        RollAction::Restart { pod, .. } => target.pools.iter().find_map(|it| it.node_id(&pod)),
         _ => None,
     };
-    let is_settled = is_settled(target, observed);
+    let is_settled = is_settled(desired, observed);
     let runs_settings = |pool: &Pool| {
         let is_up = |id: i32| {
             let node = &facts[&id];
             node.level >= Level::Ready && node.update == Update::Current
         };
         pool.node_ids().all(is_up)
-            && (is_settled && live.is_some() || has_fingerprint(cluster, pool, observed))
+            && (is_settled && live.is_some() || has_fingerprint(target, pool, observed))
     };
     Facts {
         now: observed.at.as_second(),
         request: request.clone(),
-        settings: cluster.rollout.clone(),
+        settings: target.rollout.clone(),
         is_settled,
         is_observed: live.is_some(),
         has_stale_dns: !observed.unresolved.is_empty(),
-        is_urgent: revocation::is_due(cluster, observed),
-        needs_tls: cluster.has_tls() || cluster.stage > TlsStage::AcceptsTls,
+        is_urgent: revocation::is_due(target, observed),
+        needs_tls: target.has_tls() || target.stage > TlsStage::AcceptsTls,
         metadata_version: live.and_then(|live| live.metadata_levels.as_ref()).map(|it| it.current),
         format_version: live.and_then(|live| live.format_levels.as_ref()).map(|it| it.current),
         next_restart,
-        rejection: dynamic_config::rejection(cluster, state)
+        rejection: dynamic_config::rejection(target, state)
             .map(|it| (Reason::ConfigRejected, it))
             .or_else(|| Some((Reason::PodRefused, rejected_template(observed)?))),
-        deployed: deployed(&request.revision, cluster, is_settled, state),
-        is_uniform: cluster.pools.iter().all(runs_settings),
+        deployed: deployed(&request.revision, target, is_settled, state),
+        is_uniform: target.pools.iter().all(runs_settings),
         nodes: facts,
     }
 }
 
 fn node_facts(
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     node: &Node,
     pool: &Pool,
@@ -170,7 +170,7 @@ fn node_facts(
         None if !node.rejected => Update::Replacing,
         Some(PodState::Stopping | PodState::Lost) => Update::Replacing,
         _ if roll::is_outdated(node) => Update::NeedsRestart,
-        _ if dynamic_config::is_pending(cluster, state, id) => Update::NeedsConfig,
+        _ if dynamic_config::is_pending(target, state, id) => Update::NeedsConfig,
         _ => Update::Current,
     };
     let is_in_sync = |live: &KafkaState| {
@@ -221,21 +221,21 @@ fn node_facts(
 }
 
 /// Ignores a pool that has no nodes yet, whose StatefulSet may never be accepted.
-fn is_settled(target: &DesiredState, observed: &Observed) -> bool {
-    target.cluster.pools.iter().filter(|pool| observed.has_nodes(pool)).all(|pool| {
+fn is_settled(desired: &DesiredState, observed: &Observed) -> bool {
+    desired.target.pools.iter().filter(|pool| observed.has_nodes(pool)).all(|pool| {
         let Some(set) = observed.stateful_sets.get(&pool.full_name) else { return false };
         let applied = set.annotations().get(APPLIED).map(String::as_str);
-        let sets = target.objects.iter().filter(|it| it.api.kind == "StatefulSet");
-        let mut desired = sets.filter(|it| it.name == pool.full_name);
+        let sets = desired.objects.iter().filter(|it| it.api.kind == "StatefulSet");
+        let mut sets = sets.filter(|it| it.name == pool.full_name);
         current_revision(set).is_some()
-            && desired.all(|it| it.value["metadata"]["annotations"][APPLIED].as_str() == applied)
+            && sets.all(|it| it.value["metadata"]["annotations"][APPLIED].as_str() == applied)
     })
 }
 
 /// Whether a pool's pods run the user's settings, apart from the image. This holds across an
 /// operator upgrade, which may change the rest of the pod template.
-fn has_fingerprint(cluster: &Target, pool: &Pool, observed: &Observed) -> bool {
-    let desired = pod::template(cluster, pool).metadata.and_then(|it| it.annotations);
+fn has_fingerprint(target: &Target, pool: &Pool, observed: &Observed) -> bool {
+    let desired = pod::template(target, pool).metadata.and_then(|it| it.annotations);
     let desired = desired.as_ref().and_then(|it| it.get(SETTINGS_FINGERPRINT));
     let matches = |pod: &Pod| pod.annotations().get(SETTINGS_FINGERPRINT) == desired;
     observed.stateful_sets.get(&pool.full_name).and_then(current_revision).is_some()
@@ -244,7 +244,7 @@ fn has_fingerprint(cluster: &Target, pool: &Pool, observed: &Observed) -> bool {
 
 fn deployed(
     requested: &Revision,
-    cluster: &Target,
+    target: &Target,
     is_settled: bool,
     state: &ClusterState,
 ) -> Option<GoodRevision> {
@@ -252,7 +252,7 @@ fn deployed(
         let set = state.observed.stateful_sets.get(&pool.full_name)?;
         Some((pool.name.clone(), set.spec.as_ref()?.template.spec.as_ref()?))
     };
-    let pools = cluster.pools.iter().filter(|pool| requested.pools.contains_key(&pool.name));
+    let pools = target.pools.iter().filter(|pool| requested.pools.contains_key(&pool.name));
     let mut templates: BTreeMap<String, &PodSpec> = pools.filter_map(template).collect();
     let mut revision = requested.clone();
     // Up-to-date StatefulSets have the requested image, even if admission rewrote its name.
@@ -264,11 +264,11 @@ fn deployed(
     }
     templates.retain(|_, pod| {
         let selected = pod.node_selector.as_ref().and_then(|it| it.get(image::ARCHITECTURE));
-        selected == Some(&cluster.architecture)
+        selected == Some(&target.architecture)
     });
     let has_certificates = tls_migration::have_certificates(&state.observed);
     Some(GoodRevision {
-        has_console: cluster.console().is_some(),
+        has_console: target.console().is_some(),
         supports_tls: has_certificates || state.live.as_ref().is_some_and(|live| !live.lacks_tls),
         revision,
         own_architecture: templates.into_keys().collect(),

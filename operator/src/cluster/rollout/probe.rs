@@ -46,14 +46,14 @@ type Configs = BTreeMap<String, String>;
 pub(super) async fn run(
     io: &dyn Io,
     admin: &Admin,
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
     record: &Record,
     facts: &Facts,
 ) -> Round {
     let subjects = record.attempt.as_ref().map(Attempt::subjects).unwrap_or_default();
     let level = |id: &i32| facts.nodes.get(id).map(|node| node.level).unwrap_or_default();
-    let mut brokers: Vec<_> = state.observed.broker_addresses(cluster).into_iter().collect();
+    let mut brokers: Vec<_> = state.observed.broker_addresses(target).into_iter().collect();
     brokers.retain(|(id, _)| level(id) >= Level::Ready);
     brokers.sort_by_key(|(id, _)| (!subjects.contains(id), level(id)));
     brokers.truncate(BROKERS_MAX);
@@ -61,12 +61,12 @@ pub(super) async fn run(
     let Some(manager) = brokers.last().map(|(_, address)| admin.for_broker(*address)) else {
         return Round::new();
     };
-    let (good, candidate) = (&record.good.revision.config, &cluster.config);
+    let (good, candidate) = (&record.good.revision.config, &target.config);
     let is_unfenced = |id: &i32| {
         state.live.as_ref().is_none_or(|live| live.brokers.get(id).is_some_and(|it| !it.fenced))
     };
     let mut hosts: Vec<i32> = brokers.iter().map(|(id, _)| *id).collect();
-    hosts.retain(|id| is_unfenced(id) && !cluster.is_cordoned(*id));
+    hosts.retain(|id| is_unfenced(id) && !target.is_cordoned(*id));
     let uses_topic = !hosts.is_empty() && allows_deletion(good) && allows_deletion(candidate);
     let created = if uses_topic { Some(create_topic(&manager, &hosts).await) } else { None };
     let mut probes = Vec::new();
@@ -75,7 +75,7 @@ pub(super) async fn run(
         let partition = partition.filter(|_| created == Some(Ok(())));
         let config = if subjects.contains(id) { candidate } else { good };
         let bytes = batch_bytes(good).min(batch_bytes(candidate));
-        probes.push(probe(io, admin, *address, partition, bytes, &cluster.listeners, config));
+        probes.push(probe(io, admin, *address, partition, bytes, &target.listeners, config));
     }
     let results = join_all(probes).await;
     if uses_topic {

@@ -15,28 +15,27 @@ use crate::cluster::spec::rollout::record_name;
 use crate::cluster::state::observed::Observed;
 
 /// Whether the ConfigMap lost its owner reference, as after a restore from a backup.
-pub(super) fn is_orphan(cluster: &Spec, observed: &Observed) -> bool {
-    rollout_object(cluster, observed)
-        .is_some_and(|it| it["metadata"]["ownerReferences"][0].is_null())
+pub(super) fn is_orphan(spec: &Spec, observed: &Observed) -> bool {
+    rollout_object(spec, observed).is_some_and(|it| it["metadata"]["ownerReferences"][0].is_null())
 }
 
-pub(super) fn version(cluster: &Spec, observed: &Observed) -> Option<String> {
-    Some(rollout_object(cluster, observed)?["metadata"]["resourceVersion"].as_str()?.to_owned())
+pub(super) fn version(spec: &Spec, observed: &Observed) -> Option<String> {
+    Some(rollout_object(spec, observed)?["metadata"]["resourceVersion"].as_str()?.to_owned())
 }
 
 /// Writes the record. Fails with a conflict unless the ConfigMap has this resource version.
 pub(super) async fn write(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     version: Option<&str>,
     record: &Record,
 ) -> kube::Result<ConfigMap> {
-    let name = record_name(&cluster.name);
-    let mut metadata = metadata(cluster, &name, None);
+    let name = record_name(&spec.name);
+    let mut metadata = metadata(spec, &name, None);
     // No existing object has version 1, and the API server ignores the version on creation.
     metadata.resource_version = Some(version.unwrap_or("1").to_owned());
     let data = Some([(RECORD_KEY.to_owned(), json!(record).to_string())].into());
     let config_map = ConfigMap { metadata, data, ..ConfigMap::default() };
-    let api: Api<ConfigMap> = Api::namespaced(client.clone(), &cluster.namespace);
+    let api: Api<ConfigMap> = Api::namespaced(client.clone(), &spec.namespace);
     api.patch(&name, &PatchParams::apply(MANAGER).force(), &Patch::Apply(&config_map)).await
 }

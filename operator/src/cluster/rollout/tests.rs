@@ -11,13 +11,13 @@ use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::target::Target;
 use crate::reason::Reason;
 
-fn good(cluster: &Target) -> GoodRevision {
+fn good(target: &Target) -> GoodRevision {
     let own_architecture = ["brokers".to_owned()].into();
     GoodRevision {
-        revision: Revision::of(cluster),
+        revision: Revision::of(target),
         own_architecture,
         supports_tls: true,
-        has_console: cluster.console().is_some(),
+        has_console: target.console().is_some(),
     }
 }
 
@@ -154,10 +154,10 @@ fn reports_cause_and_changed_fields_without_values() {
 
 #[test]
 fn network_policy_admits_operator_to_restricted_listener_only_for_canary() {
-    let mut cluster = cluster(|raw| raw.spec.listeners[0].network_policy = vec!["shop".to_owned()]);
+    let mut target = cluster(|raw| raw.spec.listeners[0].network_policy = vec!["shop".to_owned()]);
     let mut admits = |gate, namespace: Option<&str>| {
-        (cluster.gate, cluster.operator_namespace) = (gate, namespace.map(str::to_owned));
-        let policy = build(&cluster).into_iter().find(|it| it.api.kind == "NetworkPolicy").unwrap();
+        (target.gate, target.operator_namespace) = (gate, namespace.map(str::to_owned));
+        let policy = build(&target).into_iter().find(|it| it.api.kind == "NetworkPolicy").unwrap();
         policy.value["spec"]["ingress"][0].to_string().contains("barnabas-operator")
     };
     assert!(admits(RolloutGate::Canary(0), Some("system")));

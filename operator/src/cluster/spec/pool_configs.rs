@@ -23,15 +23,15 @@ const UNIFORM: &[&str] = &[
 /// Returns the first config that a pool cannot set, and the rest of a sentence about it.
 pub(super) fn find_invalid<'a>(
     pool: &'a Configs,
-    cluster: &BTreeMap<String, String>,
+    shared: &BTreeMap<String, String>,
 ) -> Option<(&'a str, &'static str)> {
     pool.iter().find_map(|(name, value)| {
         let why = if !CONFIGS.iter().any(|(known, _)| known == name) {
             "is unknown or managed by the operator: correct or remove it"
         } else if is_cluster_only(name) || UNIFORM.iter().any(|it| name.starts_with(it)) {
             "must be the same on all nodes: move it to spec.config"
-        } else if is_dynamic(name) && cluster.contains_key(name)
-            || overriding_synonyms(name).into_iter().any(|it| cluster.contains_key(it))
+        } else if is_dynamic(name) && shared.contains_key(name)
+            || overriding_synonyms(name).into_iter().any(|it| shared.contains_key(it))
         {
             "would lose to the cluster-wide value: remove it from spec.config"
         } else if !accepts(name, &value.to_string()) {
@@ -51,9 +51,9 @@ mod tests {
 
     #[test]
     fn accepts_only_node_local_configs() {
-        let cluster = [("message.max.bytes".to_owned(), "1".to_owned())].into();
+        let shared = [("message.max.bytes".to_owned(), "1".to_owned())].into();
         let is_valid = |name: &str| {
-            find_invalid(&[(name.to_owned(), ConfigValue::Number(1 << 20))].into(), &cluster)
+            find_invalid(&[(name.to_owned(), ConfigValue::Number(1 << 20))].into(), &shared)
                 .is_none()
         };
         assert!(is_valid("log.segment.bytes") && is_valid("num.replica.fetchers"));

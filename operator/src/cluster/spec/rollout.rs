@@ -8,8 +8,8 @@ pub(crate) const RETRY: &str = "kafka.barnabas.dev/retry-rollout";
 
 /// Returns the name of the ConfigMap with a cluster's rollout state. No pool's name has a dot.
 #[must_use]
-pub(crate) fn record_name(cluster: &str) -> String {
-    format!("{cluster}.rollout")
+pub(crate) fn record_name(cluster_name: &str) -> String {
+    format!("{cluster_name}.rollout")
 }
 
 /// Limits restarts and dynamic config changes during a rollout.

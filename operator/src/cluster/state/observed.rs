@@ -124,8 +124,8 @@ impl Observed {
 
     /// Whether the cluster exists already, as a StatefulSet or a pod.
     #[must_use]
-    pub(crate) fn has_any_nodes(&self, cluster: &Spec) -> bool {
-        cluster.pools.iter().any(|pool| self.has_nodes(pool))
+    pub(crate) fn has_any_nodes(&self, spec: &Spec) -> bool {
+        spec.pools.iter().any(|pool| self.has_nodes(pool))
     }
 
     /// Returns the range that covers a pool's current and desired node IDs.
@@ -138,9 +138,9 @@ impl Observed {
     /// Returns the replication listener of each running broker pod. Uses pod IPs, because tenants
     /// control the addresses that brokers advertise.
     #[must_use]
-    pub(crate) fn broker_addresses(&self, cluster: &Spec) -> BTreeMap<i32, SocketAddr> {
+    pub(crate) fn broker_addresses(&self, spec: &Spec) -> BTreeMap<i32, SocketAddr> {
         let address = |(name, pod): (&String, &Pod)| {
-            let id = cluster.pools.iter().filter(|it| it.broker).find_map(|it| it.node_id(name))?;
+            let id = spec.pools.iter().filter(|it| it.broker).find_map(|it| it.node_id(name))?;
             let status = pod.status.as_ref().filter(|it| it.phase.as_deref() == Some("Running"))?;
             let ip = status.pod_ip.as_ref()?.parse().ok()?;
             Some((id, SocketAddr::new(ip, REPLICATION_PORT.try_into().ok()?)))

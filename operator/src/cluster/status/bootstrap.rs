@@ -18,29 +18,29 @@ const BROKERS_MAX: usize = 3;
 /// Returns `bootstrap.servers`, or `None` if the listener has no address.
 #[must_use]
 pub(crate) fn bootstrap(
-    cluster: &Target,
+    target: &Target,
     listener: &Listener,
     observed: &Observed,
 ) -> Option<String> {
-    let brokers = || cluster.nodes().filter(|(_, pool)| pool.broker);
+    let brokers = || target.nodes().filter(|(_, pool)| pool.broker);
     if !brokers().any(|(id, pool)| listens(listener, id, pool, observed)) {
         return None;
     }
-    external(cluster, listener, observed).or_else(|| {
+    external(target, listener, observed).or_else(|| {
         let is_internal = listener.effective_type() == ListenerType::Internal
             || observed.pods.values().any(|pod| advertises_pod_name(listener, pod));
-        let (service, namespace) = (cluster.bootstrap_service(), &cluster.namespace);
+        let (service, namespace) = (target.bootstrap_service(), &target.namespace);
         is_internal.then(|| format!("{service}.{namespace}.svc:{}", listener.port))
     })
 }
 
-fn external(cluster: &Target, listener: &Listener, observed: &Observed) -> Option<String> {
-    let mut served = endpoints::of_listener(cluster, listener);
-    served.retain(|endpoint| is_served(cluster, *endpoint, observed));
-    let shared = duplicates(cluster, observed);
+fn external(target: &Target, listener: &Listener, observed: &Observed) -> Option<String> {
+    let mut served = endpoints::of_listener(target, listener);
+    served.retain(|endpoint| is_served(target, *endpoint, observed));
+    let shared = duplicates(target, observed);
     let (mut resolved, mut is_incomplete) = (Vec::new(), false);
     for endpoint in served {
-        match resolve(cluster, endpoint, observed) {
+        match resolve(target, endpoint, observed) {
             Some(address) if shared.contains_key(&address) => {}
             Some(address) if endpoint.broker.is_none() => return Some(address),
             Some(address) => resolved.push(address),
@@ -51,7 +51,7 @@ fn external(cluster: &Target, listener: &Listener, observed: &Observed) -> Optio
     let is_usable = |previous: &&String| {
         resolved.is_empty() || resolved.iter().any(|address| contains_address(previous, address))
     };
-    let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_incomplete);
+    let previous = target.known_addresses.get(&listener.name).filter(|_| is_incomplete);
     if let Some(previous) = previous.filter(is_usable) {
         return Some(previous.clone());
     }
@@ -59,13 +59,13 @@ fn external(cluster: &Target, listener: &Listener, observed: &Observed) -> Optio
     (!resolved.is_empty()).then(|| resolved.join(","))
 }
 
-fn is_served(cluster: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bool {
+fn is_served(target: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bool {
     let exists: Vec<bool> = endpoint_apis(endpoint.listener)
-        .map(|api| observed.objects.contains_key(&(api.kind, endpoint.name(cluster))))
+        .map(|api| observed.objects.contains_key(&(api.kind, endpoint.name(target))))
         .collect();
     // The Service comes first. Either of two routes is enough.
     matches!(exists.as_slice(), [true] | [true, true, ..] | [true, _, true])
-        && !is_pending(cluster, endpoint, observed)
+        && !is_pending(target, endpoint, observed)
         && endpoint.broker.is_none_or(|(id, pool)| listens(endpoint.listener, id, pool, observed))
 }
 

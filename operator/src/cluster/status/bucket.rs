@@ -21,22 +21,22 @@ use crate::condition::Health;
 use crate::reason::Reason;
 use crate::tenant::warn;
 
-/// Completes a status. What the nodes do not report now is kept from the status of `raw`.
+/// Completes a status. What the nodes do not report now is kept from the status of `cluster`.
 pub(crate) fn report(
     mut status: KafkaClusterStatus,
     mut health: Health,
-    raw: &KafkaCluster,
-    cluster: &Target,
+    cluster: &KafkaCluster,
+    target: &Target,
     state: &ClusterState,
 ) -> (KafkaClusterStatus, Health) {
     if state.holds.has(Held::Bucket) {
         status.tiered_storage = Some(TieredStorageStatus::default());
     }
     let (nodes, now) = (&state.bucket.nodes, state.observed.at);
-    let before = raw.status.clone().unwrap_or_default();
-    status.critical_racks = racks::critical(cluster, state).unwrap_or(before.critical_racks);
+    let before = cluster.status.clone().unwrap_or_default();
+    status.critical_racks = racks::critical(target, state).unwrap_or(before.critical_racks);
     let rack_warning = racks::warning(&status);
-    let Some(settings) = &cluster.bucket else {
+    let Some(settings) = &target.bucket else {
         warn(&mut status.conditions, rack_warning.as_slice(), &before.conditions, now);
         return (status, health);
     };

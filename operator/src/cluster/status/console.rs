@@ -16,15 +16,15 @@ const MESSAGE: &str = "the NetworkPolicy closes the console's port 8083, because
 /// Sets the `Warning` condition, unless the bucket needs it.
 pub(crate) fn report(
     status: &mut KafkaClusterStatus,
-    raw: &KafkaCluster,
-    cluster: &Target,
+    cluster: &KafkaCluster,
+    target: &Target,
     now: Timestamp,
 ) {
     // The bucket's report may have carried over the last warning.
     status.conditions.retain(|it| it.reason != Reason::ConsoleUnreachable);
-    let is_closed = console_peers(cluster).is_some_and(|peers| peers.is_empty());
+    let is_closed = console_peers(target).is_some_and(|peers| peers.is_empty());
     if is_closed && status.conditions.iter().all(|it| it.type_ != WARNING) {
-        let before = raw.status.as_ref().map(|it| it.conditions.as_slice()).unwrap_or_default();
+        let before = cluster.status.as_ref().map(|it| it.conditions.as_slice()).unwrap_or_default();
         let warning = Warning { reason: Reason::ConsoleUnreachable, message: MESSAGE.to_owned() };
         warn(&mut status.conditions, &[warning], before, now);
     }
@@ -38,10 +38,10 @@ mod tests {
 
     #[test]
     fn warns_while_listeners_share_no_peer() {
-        let (mut cluster, mut status) = (with_console(BOTH), KafkaClusterStatus::default());
+        let (mut target, mut status) = (with_console(BOTH), KafkaClusterStatus::default());
         for (peers, warns) in [("[]", false), ("[shop]", true), ("[shop, ingress]", false)] {
-            cluster.spec.listeners[0].network_policy = serde_yaml::from_str(peers).unwrap();
-            report(&mut status, &resource(), &cluster, Timestamp::UNIX_EPOCH);
+            target.spec.listeners[0].network_policy = serde_yaml::from_str(peers).unwrap();
+            report(&mut status, &resource(), &target, Timestamp::UNIX_EPOCH);
             assert_eq!(
                 status.conditions.iter().any(|it| it.reason == Reason::ConsoleUnreachable),
                 warns,

@@ -20,17 +20,17 @@ const MAKE_ROOM: &str = "uncordon or add a Kubernetes node for the pending pods"
 const FORCE: &str = "or accept the outage and delete the blocked pods";
 
 /// Adds the blocked evictions, if any, and the way out to the message.
-pub(crate) fn explain(mut health: Health, cluster: &Target, state: &ClusterState) -> Health {
-    if let Some(note) = note(cluster, state) {
+pub(crate) fn explain(mut health: Health, target: &Target, state: &ClusterState) -> Health {
+    if let Some(note) = note(target, state) {
         health.message = format!("{}; {note}", health.message);
     }
     health
 }
 
-fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
+fn note(target: &Target, state: &ClusterState) -> Option<String> {
     let observed = &state.observed;
-    let awaited = budget::awaited_hosts(cluster, observed);
-    let mut residents = budget::residents(cluster, observed);
+    let awaited = budget::awaited_hosts(target, observed);
+    let mut residents = budget::residents(target, observed);
     residents.retain(|it| awaited.contains(it.host) || state.healing.cordoned.contains(it.host));
     let Some(live) = state.live.as_ref().filter(|it| it.quorum.leader.is_some()) else {
         residents.retain(|it| is_main_serving(it.pod, BROKER_CONTAINER));
@@ -42,8 +42,8 @@ fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
             )
         });
     };
-    let nodes = nodes(cluster, observed);
-    let down = budget::impaired(cluster, observed, &nodes, live);
+    let nodes = nodes(target, observed);
+    let down = budget::impaired(target, observed, &nodes, live);
     let outage = |down: &BTreeSet<i32>, it: &Resident<'_>| {
         Outage::of(live, &(down | &[it.id].into()), Tolerance::OneReplica)
     };
@@ -52,7 +52,7 @@ fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
     };
     if !residents.iter().any(|it| is_blocked(&down, it)) {
         // This wait ends by itself, so it needs no way out.
-        let unavailable = budget::unavailable(cluster, observed, &nodes, live);
+        let unavailable = budget::unavailable(target, observed, &nodes, live);
         residents.retain(|it| is_blocked(&unavailable, it));
         let waiting = list(residents.iter().map(|it| it.pod.name_any()));
         return (!residents.is_empty())
@@ -66,7 +66,7 @@ fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
     };
     let blocked = list(residents.iter().map(|it| it.pod.name_any()));
     let down: BTreeSet<String> =
-        cluster.nodes().filter(|(id, _)| down.contains(id)).map(|(id, it)| it.pod(id)).collect();
+        target.nodes().filter(|(id, _)| down.contains(id)).map(|(id, it)| it.pod(id)).collect();
     if down.is_empty() {
         return Some(format!("a drain cannot evict {blocked}: {effect}; run three controllers"));
     }

@@ -33,8 +33,8 @@ pub(crate) fn open_to(listener: &Listener) -> String {
 
 /// The sources that the operator's NetworkPolicy admits.
 #[must_use]
-pub(crate) fn reachable_from(cluster: &Target, listener: &Listener) -> String {
-    if !cluster.network_policy {
+pub(crate) fn reachable_from(target: &Target, listener: &Listener) -> String {
+    if !target.network_policy {
         "anywhere, unless another NetworkPolicy applies".to_owned()
     } else if listener.network_policy.is_empty() {
         "anywhere".to_owned()
@@ -56,12 +56,12 @@ mod tests {
     fn effective(mut listener: Value) -> Value {
         listener["name"] = json!("clients");
         listener["port"] = json!(9093);
-        let cluster =
+        let target =
             cluster(|raw| raw.spec.listeners[0] = serde_json::from_value(listener).unwrap());
-        let observed = running(&cluster);
-        let nodes = nodes(&cluster, &observed);
+        let observed = running(&target);
+        let nodes = nodes(&target, &observed);
         let status =
-            status(&cluster, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
+            status(&target, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
         let listener = &status.listeners[0];
         json!([listener.tls, listener.open_to, listener.reachable_from])
     }

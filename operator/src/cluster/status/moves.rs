@@ -21,16 +21,16 @@ const TRAFFIC_NOISE: u32 = 20;
 pub(crate) fn fill(
     status: &mut KafkaClusterStatus,
     before: Option<&KafkaClusterStatus>,
-    cluster: &Target,
+    target: &Target,
     state: &ClusterState,
 ) {
     let moves = before.and_then(|it| it.moves.as_ref());
-    let view = MoveView::new(cluster, state).filter(|it| it.moves.requirements.is_some());
+    let view = MoveView::new(target, state).filter(|it| it.moves.requirements.is_some());
     status.moves = view.map_or_else(|| moves.cloned(), |view| progress(&view, moves));
     let old = before.and_then(|it| it.balancing.as_ref());
     let new = state.moves.targets.as_ref().and_then(|it| it.balancing.as_ref());
     let changed = new.filter(|new| !old.is_some_and(|old| is_similar(old, new)));
-    status.balancing = changed.or(old).filter(|_| cluster.balancing != BalancingMode::Off).cloned();
+    status.balancing = changed.or(old).filter(|_| target.balancing != BalancingMode::Off).cloned();
 }
 
 /// The `Stalled` reason and message of an infeasible drain or scale-in.
@@ -39,22 +39,22 @@ pub(crate) fn blocked(state: &ClusterState) -> Option<&(Reason, String)> {
 }
 
 /// The progress message of an incomplete drain.
-pub(crate) fn drain_progress(cluster: &Target, state: &ClusterState) -> Option<String> {
-    let live = state.live.as_ref().filter(|_| !cluster.drained.is_empty())?;
-    let is_drained = |id: &i32| cluster.drained.contains(id);
+pub(crate) fn drain_progress(target: &Target, state: &ClusterState) -> Option<String> {
+    let live = state.live.as_ref().filter(|_| !target.drained.is_empty())?;
+    let is_drained = |id: &i32| target.drained.contains(id);
     let rest = match live.partitions.iter().filter(|it| it.replicas.iter().any(is_drained)).count()
     {
         0 if live.cordoned => return None,
         0 => "waiting for the cordon to take effect".to_owned(),
         left => format!("{left} partitions are left"),
     };
-    Some(format!("draining brokers {}: {rest}", id_list(&cluster.drained)))
+    Some(format!("draining brokers {}: {rest}", id_list(&target.drained)))
 }
 
 /// The status note that lists the drained brokers.
-pub(crate) fn drained_note(cluster: &Target) -> Option<String> {
-    (!cluster.drained.is_empty())
-        .then(|| format!("drained brokers get no replicas: {}", id_list(&cluster.drained)))
+pub(crate) fn drained_note(target: &Target) -> Option<String> {
+    (!target.drained.is_empty())
+        .then(|| format!("drained brokers get no replicas: {}", id_list(&target.drained)))
 }
 
 /// Adds moves and their problems to `health`, without affecting `Ready`. `is_starting` is whether

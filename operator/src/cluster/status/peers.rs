@@ -11,12 +11,12 @@ use crate::reason::Reason;
 const OUTAGE_SECS_MIN: u64 = 10;
 
 /// Adds the first lasting outage between two running nodes to `health`. Readiness is unchanged.
-pub(super) fn explain(mut health: Health, cluster: &Target, state: &ClusterState) -> Health {
+pub(super) fn explain(mut health: Health, target: &Target, state: &ClusterState) -> Health {
     if health.stalled.is_some() {
         return health;
     }
     if let Some((pod, outage)) = first_outage(state) {
-        health.message = format!("{}; {}", health.message, describe(cluster, pod, outage));
+        health.message = format!("{}; {}", health.message, describe(target, pod, outage));
         // The next reconciliation recognizes a rolling update by its reason.
         if !matches!(health.reconciling, Some(Reason::RollingUpdate | Reason::RollPaused)) {
             (health.reconciling, health.stalled) = (None, Some(Reason::PeerUnreachable));
@@ -50,7 +50,7 @@ fn first_outage(state: &ClusterState) -> Option<(&String, &PeerOutage)> {
         .min_by_key(|(pod, outage)| **pod == outage.pod)
 }
 
-fn describe(cluster: &Target, pod: &str, outage: &PeerOutage) -> String {
+fn describe(target: &Target, pod: &str, outage: &PeerOutage) -> String {
     let PeerOutage { pod: peer, port, cause, .. } = outage;
     let dns = |result: &str| {
         format!(
@@ -71,7 +71,7 @@ fn describe(cluster: &Target, pod: &str, outage: &PeerOutage) -> String {
         OutageCause::ConnectTimeout => tcp("timed out"),
         OutageCause::ConnectError => tcp("failed"),
     };
-    if !cluster.network_policy {
+    if !target.network_policy {
         message.push_str(", or remove spec.networkPolicy so that the operator allows it");
     }
     message

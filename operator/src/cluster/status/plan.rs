@@ -13,7 +13,7 @@ const UNRELATED: [Reason; 4] =
     [Reason::Applying, Reason::CatchingUp, Reason::GrowingStorage, Reason::NoController];
 
 /// Adds the hold, if any, to `health`.
-pub(super) fn explain(mut health: Health, cluster: &Target, plan: &ClusterPlan) -> Health {
+pub(super) fn explain(mut health: Health, target: &Target, plan: &ClusterPlan) -> Health {
     let review = &plan.review;
     let Some(hold) = &review.hold else { return health };
     let id = review.status.as_ref().map_or("", |status| &status.id);
@@ -21,7 +21,7 @@ pub(super) fn explain(mut health: Health, cluster: &Target, plan: &ClusterPlan) 
         Hold::InvalidWindow(why) => format!("{why}. Until then, disruptive actions are on hold"),
         _ if review.held.is_none() => return health,
         Hold::Paused => format!("plan {id} is on hold: unset spec.maintenance.paused to resume"),
-        Hold::AwaitingApproval => approval_request(cluster, id),
+        Hold::AwaitingApproval => approval_request(target, id),
         Hold::OutsideWindow(opens) => {
             format!("plan {id} is on hold until the next maintenance window opens at {opens}")
         }
@@ -47,8 +47,8 @@ pub(super) fn explain(mut health: Health, cluster: &Target, plan: &ClusterPlan) 
     }
 }
 
-fn approval_request(cluster: &Target, id: &str) -> String {
-    let command = format!("barnabas approve -n {} -c {} {id}", cluster.namespace, cluster.name);
+fn approval_request(target: &Target, id: &str) -> String {
+    let command = format!("barnabas approve -n {} -c {} {id}", target.namespace, target.name);
     format!("plan {id} needs approval: review status.plan and run `{command}`")
 }
 

@@ -17,25 +17,25 @@ use crate::tenant::Warning;
 const RACKS_MAX: usize = 5;
 
 /// Returns `None` while the voters, or the rack of one, are unknown.
-pub(super) fn critical(cluster: &Target, state: &ClusterState) -> Option<Vec<CriticalRack>> {
+pub(super) fn critical(target: &Target, state: &ClusterState) -> Option<Vec<CriticalRack>> {
     let live = state.live.as_ref().filter(|it| it.quorum.leader.is_some())?;
-    let residents = budget::residents(cluster, &state.observed);
+    let residents = budget::residents(target, &state.observed);
     if !live.quorum.voters.keys().all(|id| residents.iter().any(|it| it.id == *id)) {
         return None;
     }
-    let rack_of = racks::of_nodes(cluster, &state.observed, live);
+    let rack_of = racks::of_nodes(target, &state.observed, live);
     let mut members: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
     for (id, rack) in &rack_of {
         members.entry(rack).or_default().insert(*id);
     }
     // No placement would let such a cluster survive.
-    if members.len() < 2 || live.quorum.voters.len() < 3 || cluster.brokers() < 2 {
+    if members.len() < 2 || live.quorum.voters.len() < 3 || target.brokers() < 2 {
         return Some(Vec::new());
     }
     let is_confined = |topic: &str| {
         let requirement = state.moves.requirements.as_ref().and_then(|it| placing(it, topic));
         let placement = requirement.and_then(|it| it.placement.as_ref());
-        placement.is_some_and(|it| allows_one_rack(it, cluster, &rack_of))
+        placement.is_some_and(|it| allows_one_rack(it, target, &rack_of))
     };
     let critical = members.iter().filter_map(|(name, nodes)| {
         let mut outage = Outage::of(live, nodes, Tolerance::MinIsr);
@@ -50,10 +50,10 @@ pub(super) fn critical(cluster: &Target, state: &ClusterState) -> Option<Vec<Cri
 }
 
 /// Whether a topic asks for all of its replicas in one rack.
-fn allows_one_rack(placement: &Placement, cluster: &Target, racks: &BTreeMap<i32, &str>) -> bool {
+fn allows_one_rack(placement: &Placement, target: &Target, racks: &BTreeMap<i32, &str>) -> bool {
     let allows =
         |names: &[String], name: &str| names.is_empty() || names.iter().any(|it| it == name);
-    let brokers = cluster.nodes().filter(|(_, it)| it.broker && allows(&placement.pools, &it.name));
+    let brokers = target.nodes().filter(|(_, it)| it.broker && allows(&placement.pools, &it.name));
     let racks = brokers.filter_map(|(id, _)| racks.get(&id));
     racks.filter(|rack| allows(&placement.racks, rack)).collect::<BTreeSet<_>>().len() == 1
 }

@@ -21,12 +21,12 @@ use crate::reason::Reason;
 /// step, if any.
 #[must_use]
 pub(crate) fn report(
-    target: &DesiredState,
+    desired: &DesiredState,
     cluster_state: &ClusterState,
     plan: &ClusterPlan,
     blocking: Option<&Health>,
 ) -> (KafkaClusterStatus, Health) {
-    let cluster = &target.cluster;
+    let target = &desired.target;
     let inputs = StatusInputs {
         observed: &cluster_state.observed,
         nodes: &plan.nodes,
@@ -34,41 +34,41 @@ pub(crate) fn report(
     };
     let health = match &plan.conflict {
         Some(conflict) => Health::stalled(conflict.reason(), conflict.to_string()),
-        None => super::health(cluster, &inputs, &plan.steps, &plan.next),
+        None => super::health(target, &inputs, &plan.steps, &plan.next),
     };
     let health = match blocking {
         Some(blocking) => health.with_failure(blocking.clone()),
         None => health,
     };
-    let health = peers::explain(explain(health, target, &inputs), cluster, cluster_state);
-    let mut health = add_blocked_changes(health, target, cluster_state);
+    let health = peers::explain(explain(health, desired, &inputs), target, cluster_state);
+    let mut health = add_blocked_changes(health, desired, cluster_state);
     health = moves::explain(health, cluster_state, plan.started == Some(Operation::Balance));
-    for note in healing::status_notes(cluster, cluster_state) {
+    for note in healing::status_notes(target, cluster_state) {
         health.message = format!("{}; {note}", health.message);
     }
-    if let Some(note) = tls_migration::status_note(cluster, cluster_state) {
+    if let Some(note) = tls_migration::status_note(target, cluster_state) {
         health.message = format!("{}; {note}", health.message);
     }
     let status = KafkaClusterStatus {
         plan: plan.review.status.clone(),
         unclean_elections: cluster_state.has_unclean_topic,
-        ..super::status(cluster, &inputs)
+        ..super::status(target, &inputs)
     };
-    (status, drains::explain(super::plan::explain(health, cluster, plan), cluster, cluster_state))
+    (status, drains::explain(super::plan::explain(health, target, plan), target, cluster_state))
 }
 
 /// Adds cluster-wide diagnostics to `health`.
-fn explain(health: Health, target: &DesiredState, inputs: &StatusInputs<'_>) -> Health {
-    let cluster = &target.cluster;
-    let mut health = voters::explain(health, cluster, inputs.live);
-    if let Some(why) = quorum::metadata_loss(cluster, inputs.observed, inputs.nodes, inputs.live) {
+fn explain(health: Health, desired: &DesiredState, inputs: &StatusInputs<'_>) -> Health {
+    let target = &desired.target;
+    let mut health = voters::explain(health, target, inputs.live);
+    if let Some(why) = quorum::metadata_loss(target, inputs.observed, inputs.nodes, inputs.live) {
         return Health::stalled(Reason::MetadataLost, why);
     }
     let absent = [
-        racks::missing_label_message(cluster, inputs.observed),
-        addresses::pending_load_balancer(cluster, inputs.observed),
+        racks::missing_label_message(target, inputs.observed),
+        addresses::pending_load_balancer(target, inputs.observed),
     ];
-    for note in absent.into_iter().flatten().chain(moves::drained_note(cluster)) {
+    for note in absent.into_iter().flatten().chain(moves::drained_note(target)) {
         health.message = format!("{}; {note}", health.message);
     }
     health
@@ -78,17 +78,17 @@ fn explain(health: Health, target: &DesiredState, inputs: &StatusInputs<'_>) -> 
 /// sizes and addresses.
 fn add_blocked_changes(
     mut health: Health,
-    target: &DesiredState,
+    desired: &DesiredState,
     cluster_state: &ClusterState,
 ) -> Health {
-    let mut waits = target.waits.clone();
-    waits.extend(moves::drain_progress(&target.cluster, cluster_state));
-    if let Some((reason, why)) = moves::blocked(cluster_state).or(target.blocked.as_ref()) {
+    let mut waits = desired.waits.clone();
+    waits.extend(moves::drain_progress(&desired.target, cluster_state));
+    if let Some((reason, why)) = moves::blocked(cluster_state).or(desired.blocked.as_ref()) {
         health = health.or_stalled(*reason, [slice::from_ref(why), &waits].concat().join("; "));
     } else if !waits.is_empty() {
         health = health.or_reconciling(Reason::ChangingBrokers, waits.join("; "));
     }
-    if let Some(conflict) = &target.excluded {
+    if let Some(conflict) = &desired.excluded {
         // Missing nodes explain an outage, which would otherwise look like progress.
         if matches!(conflict, Conflict::Abandoned { .. }) && !health.ready.0 {
             health.message = format!("{conflict}; {}", health.message);
@@ -97,17 +97,17 @@ fn add_blocked_changes(
 
         return health.or_stalled(conflict.reason(), conflict.to_string());
     }
-    let (cluster, observed) = (&target.cluster, &cluster_state.observed);
+    let (target, observed) = (&desired.target, &cluster_state.observed);
     if let Some(why) = super::rejected_template(observed) {
         health = health.or_stalled(Reason::PodRefused, why);
     }
-    if let Some(why) = dynamic_config::rejection(cluster, cluster_state) {
+    if let Some(why) = dynamic_config::rejection(target, cluster_state) {
         health = health.or_stalled(Reason::ConfigRejected, why);
     }
-    health = metadata_version::explain(health, cluster, cluster_state.live.as_ref());
-    health = extensions::explain(health, cluster, cluster_state.live.as_ref());
-    health = extensions::explain_restart(health, cluster, cluster_state);
-    match resize::size_error(cluster, observed).or_else(|| addresses::error(cluster, observed)) {
+    health = metadata_version::explain(health, target, cluster_state.live.as_ref());
+    health = extensions::explain(health, target, cluster_state.live.as_ref());
+    health = extensions::explain_restart(health, target, cluster_state);
+    match resize::size_error(target, observed).or_else(|| addresses::error(target, observed)) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
     }
@@ -137,10 +137,10 @@ mod tests {
             usage: Usage { brokers, ..Usage::default() }.into(),
             ..ClusterState::default()
         };
-        let target = Admitted::unchecked(&spec(edit)).desired_state(&cluster_state).unwrap();
+        let desired = Admitted::unchecked(&spec(edit)).desired_state(&cluster_state).unwrap();
         cluster_state.moves.requirements = Some(Default::default());
-        simulation::observe(&target.cluster, &mut cluster_state);
-        add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &target, &cluster_state)
+        simulation::observe(&desired.target, &mut cluster_state);
+        add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &desired, &cluster_state)
             .stalled
     }
 
@@ -169,8 +169,8 @@ mod tests {
                 live,
                 ..ClusterState::default()
             };
-            let target = Admitted::unchecked(&spec).desired_state(&cluster_state).unwrap();
-            report(&target, &cluster_state, &plan(&target, &cluster_state), None).1.message
+            let desired = Admitted::unchecked(&spec).desired_state(&cluster_state).unwrap();
+            report(&desired, &cluster_state, &plan(&desired, &cluster_state), None).1.message
         };
         let old = KafkaState { lacks_tls: true, ..healthy() };
         for (annotation, live, end) in [

@@ -21,38 +21,38 @@ use crate::reason::Reason;
 const NOON: &str = "2026-11-21T12:00:00Z";
 
 fn health_of(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: Option<&KafkaState>,
     next: &RollAction,
 ) -> Health {
-    let nodes = nodes(cluster, observed);
-    health(cluster, &StatusInputs { observed, nodes: &nodes, live }, &[], next)
+    let nodes = nodes(target, observed);
+    health(target, &StatusInputs { observed, nodes: &nodes, live }, &[], next)
 }
 
 fn with_container(state: &serde_json::Value) -> (Observed, Health) {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let mut pod = serde_json::to_value(&observed.pods["events-brokers-0"]).unwrap();
     pod["status"] = json!({"containerStatuses": [{
         "name": "broker", "image": "i", "imageID": "i", "ready": false, "restartCount": 1,
         "state": state["state"], "lastState": state["lastState"],
     }]});
     observed.pods.insert("events-brokers-0".to_owned(), serde_json::from_value(pod).unwrap());
-    let health = health_of(&cluster, &observed, None, &RollAction::Done);
+    let health = health_of(&target, &observed, None, &RollAction::Done);
     (observed, health)
 }
 
 #[test]
 fn running_cluster_is_ready_and_reports_bootstrap_servers() {
-    let cluster = cluster(|_| {});
-    let observed = running(&cluster);
+    let target = cluster(|_| {});
+    let observed = running(&target);
     assert_eq!(
-        health_of(&cluster, &observed, None, &RollAction::Done),
+        health_of(&target, &observed, None, &RollAction::Done),
         Health::ready(Reason::BrokersReady, "all brokers are ready")
     );
-    let nodes = nodes(&cluster, &observed);
-    let status = status(&cluster, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
+    let nodes = nodes(&target, &observed);
+    let status = status(&target, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
     assert_eq!(status.brokers.as_deref(), Some("1/1"));
     assert_eq!(status.listeners[0].bootstrap_servers, "events-bootstrap.kafka.svc:9092");
     assert_eq!(status.listeners[0].open_to.as_deref(), Some("everybody"));
@@ -84,14 +84,14 @@ fn missing_image_stalls_cluster() {
 
 /// Returns the health `seconds` after noon, with the pod unchanged since noon.
 fn after(seconds: i64, pod: &serde_json::Value) -> Health {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let noon: Timestamp = NOON.parse().unwrap();
     observed.at = noon + SignedDuration::from_secs(seconds);
     observed
         .pods
         .insert("events-brokers-0".to_owned(), serde_json::from_value(pod.clone()).unwrap());
-    health_of(&cluster, &observed, None, &RollAction::Done)
+    health_of(&target, &observed, None, &RollAction::Done)
 }
 
 #[test]
@@ -158,14 +158,14 @@ fn unready_pod(name: &str, reason: Option<&str>) -> k8s_openapi::api::core::v1::
 
 #[test]
 fn names_kubernetes_node_once_it_stops_reporting() {
-    let cluster = Target { quorum_formed: true, ..three_node_cluster() };
-    let mut observed = running(&cluster);
+    let target = Target { quorum_formed: true, ..three_node_cluster() };
+    let mut observed = running(&target);
     observed.pods.remove("events-brokers-0");
     observed.pods.insert("events-brokers-1".to_owned(), unready_pod("events-brokers-1", None));
     let waits = RollAction::Wait("waiting".to_owned());
     for (next, reason) in [(RollAction::Done, Reason::NodeNotReady), (waits, Reason::RollingUpdate)]
     {
-        let health = health_of(&cluster, &observed, Some(&healthy()), &next);
+        let health = health_of(&target, &observed, Some(&healthy()), &next);
         assert_eq!((health.ready.0, health.reconciling), (true, Some(reason)));
         assert!(health.message.contains("Kubernetes node node-7 is not ready"), "{health:?}");
     }
@@ -173,12 +173,12 @@ fn names_kubernetes_node_once_it_stops_reporting() {
 
 #[test]
 fn is_not_ready_once_sidecars_empty_bootstrap_service() {
-    let cluster = Target { quorum_formed: true, ..three_node_cluster() };
-    let mut observed = running(&cluster);
+    let target = Target { quorum_formed: true, ..three_node_cluster() };
+    let mut observed = running(&target);
     let mut fail = |id: i32, live: Option<&KafkaState>| {
         let name = format!("events-brokers-{id}");
         observed.pods.insert(name.clone(), unready_pod(&name, Some("ContainersNotReady")));
-        health_of(&cluster, &observed, live, &RollAction::Done)
+        health_of(&target, &observed, live, &RollAction::Done)
     };
     for id in [0, 1] {
         assert_eq!(fail(id, Some(&healthy())).ready, (true, Reason::Degraded));
@@ -203,14 +203,14 @@ fn waits_for_starting_broker() {
 
 #[test]
 fn reports_restart_while_broker_is_still_ready() {
-    let cluster = cluster(|_| {});
+    let target = cluster(|_| {});
     let restart = RollAction::Restart {
         pod: "events-brokers-0".to_owned(),
         uid: String::new(),
         why: "its image changed",
         exposed: 0,
     };
-    let health = health_of(&cluster, &running(&cluster), None, &restart);
+    let health = health_of(&target, &running(&target), None, &restart);
     assert!(health.ready.0);
     assert_eq!(health.reconciling, Some(Reason::RollingUpdate));
     assert_eq!(health.message, "restarting events-brokers-0: its image changed");
@@ -218,8 +218,8 @@ fn reports_restart_while_broker_is_still_ready() {
 
 #[test]
 fn waits_for_volume_expansion() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let claim = json!({
         "metadata": {"name": "data-events-brokers-0"},
         "spec": {"resources": {"requests": {"storage": "2Gi"}}},
@@ -227,32 +227,32 @@ fn waits_for_volume_expansion() {
     });
     let claim = serde_json::from_value(claim).unwrap();
     observed.claims.insert("data-events-brokers-0".to_owned(), claim);
-    let health = health_of(&cluster, &observed, None, &RollAction::Done);
+    let health = health_of(&target, &observed, None, &RollAction::Done);
     assert_eq!((health.ready.0, health.reconciling), (true, Some(Reason::GrowingStorage)));
 }
 
 #[test]
 fn replicated_cluster_stays_ready_without_one_broker() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     observed.pods.remove("events-brokers-1");
     let mut live = healthy();
     live.partitions[0].isr.retain(|id| *id != 1);
     live.min_isr.insert("t".to_owned(), 2);
-    let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
+    let health = health_of(&target, &observed, Some(&live), &RollAction::Done);
     assert_eq!(
         (health.ready, health.reconciling),
         ((true, Reason::Degraded), Some(Reason::Starting))
     );
     assert_eq!(health.message, "clients are served, but broker 1 is being created");
-    let nodes = nodes(&cluster, &observed);
+    let nodes = nodes(&target, &observed);
     let seen = StatusInputs { observed: &observed, nodes: &nodes, live: Some(&live) };
     // The budget now blocks drains. Applying it does not change the reported health.
-    let budget = build(&cluster).into_iter().find(|it| it.api.kind == "PodDisruptionBudget");
+    let budget = build(&target).into_iter().find(|it| it.api.kind == "PodDisruptionBudget");
     let steps = [PlanStep::Kubernetes(KubeAction::Apply(budget.unwrap()))];
-    assert_eq!(super::health(&cluster, &seen, &steps, &RollAction::Done), health);
-    let status = status(&cluster, &seen);
+    assert_eq!(super::health(&target, &seen, &steps, &RollAction::Done), health);
+    let status = status(&target, &seen);
     assert_eq!(status.brokers.as_deref(), Some("2/3"));
     let partitions = status.partitions.unwrap();
     assert_eq!((partitions.total, partitions.under_replicated), (3, 1));
@@ -265,16 +265,16 @@ fn replicated_cluster_stays_ready_without_one_broker() {
 
 #[test]
 fn fenced_broker_is_not_ready() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     let mut live = healthy();
     live.brokers.get_mut(&1).unwrap().fenced = true;
     let reported = |observed: &Observed| {
-        let nodes = nodes(&cluster, observed);
+        let nodes = nodes(&target, observed);
         let seen = StatusInputs { observed, nodes: &nodes, live: Some(&live) };
-        let status = status(&cluster, &seen);
-        let health = health(&cluster, &seen, &[], &RollAction::Done);
+        let status = status(&target, &seen);
+        let health = health(&target, &seen, &[], &RollAction::Done);
         (status.nodes[1].state, status.brokers.unwrap(), health)
     };
     let (state, brokers, health) = reported(&observed);
@@ -299,11 +299,11 @@ fn fenced_broker_is_not_ready() {
 
 #[test]
 fn unavailable_partitions_make_cluster_unready() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let observed = running(&target);
     let health_of =
-        |live: Option<&KafkaState>| health_of(&cluster, &observed, live, &RollAction::Done);
+        |live: Option<&KafkaState>| health_of(&target, &observed, live, &RollAction::Done);
     assert_eq!(
         health_of(Some(&healthy())),
         Health::ready(Reason::BrokersReady, "all brokers are ready")
@@ -341,11 +341,11 @@ fn unavailable_partitions_make_cluster_unready() {
 
 #[test]
 fn quorum_forms_with_ready_nodes_and_leader() {
-    let cluster = three_node_cluster();
-    let mut observed = running(&cluster);
+    let target = three_node_cluster();
+    let mut observed = running(&target);
     let formed = |observed: &Observed, live: Option<&KafkaState>| {
-        let nodes = nodes(&cluster, observed);
-        status(&cluster, &StatusInputs { observed, nodes: &nodes, live }).quorum_formed
+        let nodes = nodes(&target, observed);
+        status(&target, &StatusInputs { observed, nodes: &nodes, live }).quorum_formed
     };
     assert!(!formed(&observed, None));
     assert!(formed(&observed, Some(&healthy())));
@@ -355,9 +355,9 @@ fn quorum_forms_with_ready_nodes_and_leader() {
 
 #[test]
 fn reports_stalled_roll_with_reason() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     let mut pod = serde_json::to_value(&observed.pods["events-brokers-1"]).unwrap();
     pod["status"] = json!({"containerStatuses": [{
         "name": "broker", "image": "i", "imageID": "i", "ready": false, "restartCount": 1,
@@ -365,7 +365,7 @@ fn reports_stalled_roll_with_reason() {
     }]});
     observed.pods.insert("events-brokers-1".to_owned(), serde_json::from_value(pod).unwrap());
     let paused = RollAction::Pause("node 1 does not come up".to_owned());
-    let health = health_of(&cluster, &observed, Some(&healthy()), &paused);
+    let health = health_of(&target, &observed, Some(&healthy()), &paused);
     assert_eq!((health.ready.0, health.reconciling), (true, None));
     assert_eq!(health.stalled, Some(Reason::ImagePullBackOff));
     let expected = "clients are served, but broker 1 failed to start (ImagePullBackOff): not \
@@ -385,12 +385,12 @@ fn reports_rejected_pod() {
     let failed = "create Pod events-brokers-0 in StatefulSet events-brokers failed error: pods \
                   \"events-brokers-0\" is forbidden: exceeded quota";
     let created = "create Pod events-brokers-0 in StatefulSet events-brokers successful";
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     observed.pods.clear();
     let mut reported = |events: Vec<k8s_openapi::api::core::v1::Event>| {
         observed.rejected_pods = rejected(events);
-        health_of(&cluster, &observed, None, &RollAction::Done)
+        health_of(&target, &observed, None, &RollAction::Done)
     };
     let health = reported(vec![event(created, 1), event(failed, 2)]);
     assert_eq!(health.stalled, Some(Reason::PodRefused));
@@ -400,10 +400,10 @@ fn reports_rejected_pod() {
 
 #[test]
 fn reports_blocking_leftover() {
-    let cluster = cluster(|_| {});
+    let target = cluster(|_| {});
     let mut observed = Observed::default();
     observed.terminating.insert("data-events-brokers-0".to_owned());
-    let health = health_of(&cluster, &observed, None, &RollAction::Done);
+    let health = health_of(&target, &observed, None, &RollAction::Done);
     assert_eq!(health.reconciling, Some(Reason::Starting));
     let message = "waiting for data-events-brokers-0 of an earlier cluster to be deleted";
     assert_eq!(health.message, message);
@@ -411,18 +411,18 @@ fn reports_blocking_leftover() {
 
 #[test]
 fn roll_reports_problem_of_awaited_node() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     let waits = RollAction::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
     observed.pods.remove("events-brokers-0");
-    let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
+    let health = health_of(&target, &observed, Some(&healthy()), &waits);
     assert_eq!(health.reconciling, Some(Reason::RollingUpdate), "the pod is being created");
     let rejected = "no PriorityClass with name hihg was found".to_owned();
     observed.rejected_pods.insert("events-brokers-0".to_owned(), rejected);
     for next in [&waits, &RollAction::RemoveVoters("controllers 3, 4 leave the quorum".to_owned())]
     {
-        let health = health_of(&cluster, &observed, Some(&healthy()), next);
+        let health = health_of(&target, &observed, Some(&healthy()), next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
         assert_eq!(health.stalled, Some(Reason::PodRefused));
         assert!(health.message.contains("no PriorityClass with name hihg"), "{}", health.message);
@@ -435,16 +435,16 @@ fn roll_reports_problem_of_awaited_node() {
     let pod = serde_json::from_value(unschedulable).unwrap();
     observed.pods.insert("events-brokers-0".to_owned(), pod);
     observed.at = NOON.parse().unwrap();
-    let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
+    let health = health_of(&target, &observed, Some(&healthy()), &waits);
     assert_eq!(health.reconciling, Some(Reason::RollingUpdate));
     assert!(health.message.ends_with("cannot schedule broker 0: 0/3 nodes are available"));
 }
 
 #[test]
 fn roll_reports_lost_kubernetes_node() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     let terminating = json!({
         "metadata": {"name": "events-brokers-0", "deletionTimestamp": NOON},
         "spec": {"containers": [], "nodeName": "node-7"},
@@ -455,7 +455,7 @@ fn roll_reports_lost_kubernetes_node() {
     observed.at = "2026-11-21T12:02:00Z".parse().unwrap();
     let waiting = "1 of 3 nodes updated, waiting for node 0".to_owned();
     for next in [RollAction::Wait(waiting.clone()), RollAction::Pause(waiting)] {
-        let health = health_of(&cluster, &observed, Some(&healthy()), &next);
+        let health = health_of(&target, &observed, Some(&healthy()), &next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
         assert_eq!(health.stalled, Some(Reason::NodeLost));
         assert!(health.message.contains("kubectl delete node node-7"), "{}", health.message);
@@ -464,9 +464,9 @@ fn roll_reports_lost_kubernetes_node() {
 
 #[test]
 fn reports_pvc_rejected_by_quota() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     observed.pods.remove("events-brokers-2");
     let event = |what: &str| {
         let quota = "persistentvolumeclaims is forbidden: exceeded quota: disks";
@@ -481,16 +481,16 @@ fn reports_pvc_rejected_by_quota() {
     let mut live = healthy();
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
-    let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
+    let health = health_of(&target, &observed, Some(&live), &RollAction::Done);
     assert_eq!((health.ready.0, health.stalled), (true, Some(Reason::PodRefused)));
     assert!(health.message.ends_with("exceeded quota: disks"), "{}", health.message);
 }
 
 #[test]
 fn roll_continues_despite_unschedulable_new_node() {
-    let mut cluster = three_node_cluster();
-    cluster.quorum_formed = true;
-    let mut observed = running(&cluster);
+    let mut target = three_node_cluster();
+    target.quorum_formed = true;
+    let mut observed = running(&target);
     let unschedulable = json!({"metadata": {}, "status": {"conditions": [{
         "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "0/3 nodes are available", "lastTransitionTime": NOON,
@@ -502,7 +502,7 @@ fn roll_continues_despite_unschedulable_new_node() {
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
     let reported = |next: &RollAction| {
-        let health = health_of(&cluster, &observed, Some(&live), next);
+        let health = health_of(&target, &observed, Some(&live), next);
         (health.reconciling, health.stalled)
     };
     let waits = RollAction::Wait("1 of 3 nodes updated, waiting for broker 0 to serve".to_owned());
@@ -528,8 +528,8 @@ fn volume_expansion_does_not_hide_broken_broker() {
 
 #[test]
 fn reports_cause_of_unbound_pvc() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let pod = json!({"metadata": {"name": "events-brokers-0"}, "status": {"conditions": [{
         "type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "no disk",
     }]}});
@@ -543,7 +543,7 @@ fn reports_cause_of_unbound_pvc() {
         observed.claims.insert(name.to_owned(), serde_json::from_value(claim).unwrap());
         let why = "storageclass \"standart\" not found".to_owned();
         observed.claim_errors.insert(name.to_owned(), why);
-        health_of(&cluster, &observed, None, &RollAction::Done).message
+        health_of(&target, &observed, None, &RollAction::Done).message
     };
     assert!(reported(None, "Pending").contains("PVC data-events-brokers-0 has no StorageClass"));
     assert!(

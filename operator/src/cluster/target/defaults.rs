@@ -21,14 +21,14 @@ pub(crate) const THROTTLES: [&str; 2] =
 
 /// Merges the user's configs over the defaults.
 #[must_use]
-pub(crate) fn with_overrides(cluster: &Target) -> BTreeMap<String, String> {
-    with_defaults(&cluster.config, cluster.nominal_brokers())
+pub(crate) fn with_overrides(target: &Target) -> BTreeMap<String, String> {
+    with_defaults(&target.config, target.nominal_brokers())
 }
 
 /// Returns the user's and the default configs for the config file of a pool.
 #[must_use]
-pub(crate) fn for_file(cluster: &Target, pool: &Pool) -> BTreeMap<String, String> {
-    let mut configs = with_overrides(cluster);
+pub(crate) fn for_file(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
+    let mut configs = with_overrides(target);
     if let Some(pinned) = &pool.pinned_configs {
         configs.retain(|name, _| !is_dynamic(name));
         configs.extend(pinned.clone());
@@ -38,8 +38,8 @@ pub(crate) fn for_file(cluster: &Target, pool: &Pool) -> BTreeMap<String, String
 
 /// Returns the effective replication factor for an internal topic's config.
 #[must_use]
-pub(crate) fn internal_replicas(cluster: &Target, config: &str) -> Option<usize> {
-    let configs = with_overrides(cluster);
+pub(crate) fn internal_replicas(target: &Target, config: &str) -> Option<usize> {
+    let configs = with_overrides(target);
     configs.get(config).or_else(|| configs.get(OFFSETS_REPLICAS))?.parse().ok()
 }
 
@@ -53,13 +53,13 @@ mod tests {
     #[test]
     fn caps_replication_factors_at_broker_count() {
         let factors = |brokers: i32| {
-            let cluster = cluster(|raw| {
+            let target = cluster(|raw| {
                 raw.spec.node_pools[0].replicas = brokers;
                 for name in FACTORS {
                     raw.spec.config.insert(name.to_owned(), serde_json::from_str("3").unwrap());
                 }
             });
-            let configs = with_overrides(&cluster);
+            let configs = with_overrides(&target);
             FACTORS.map(|name| configs[name].clone())
         };
         assert_eq!(factors(1), ["1"; 4]);

@@ -20,19 +20,19 @@ use crate::reason::Reason;
 /// Fails if an API request fails.
 pub(crate) async fn import_cas(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     entries: &SecretData,
 ) -> kube::Result<Result<(), Conflict>> {
-    let name = cluster.ca_secret();
-    let found = read(client, cluster, &name).await.map_err(|Error::Kube(error)| error)?;
+    let name = spec.ca_secret();
+    let found = read(client, spec, &name).await.map_err(|Error::Kube(error)| error)?;
     if let Ok(found) = &found
-        && found.as_ref().is_none_or(|it| earlier_id(cluster, it).is_some())
+        && found.as_ref().is_none_or(|it| earlier_id(spec, it).is_some())
         && !entries.is_empty()
     {
-        let metadata = ca_metadata(client, cluster, found.as_ref()).await?;
+        let metadata = ca_metadata(client, spec, found.as_ref()).await?;
         let entries = entries.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
         write(client, metadata, found.is_none(), entries, None).await?;
-        tracing::info!(cluster = cluster.name, "restored the cluster CAs from the backup");
+        tracing::info!(cluster = spec.name, "restored the cluster CAs from the backup");
     }
     Ok(found.map(drop))
 }
@@ -41,12 +41,12 @@ pub(crate) async fn import_cas(
 /// a stall if PVCs exist, because the CAs may belong to their data.
 pub(crate) async fn discard_leftover_cas(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     has_claims: bool,
 ) -> Result<Option<Health>, Error> {
-    let name = cluster.ca_secret();
-    let Ok(Some(found)) = read(client, cluster, &name).await? else { return Ok(None) };
-    let Some(id) = earlier_id(cluster, &found) else { return Ok(None) };
+    let name = spec.ca_secret();
+    let Ok(Some(found)) = read(client, spec, &name).await? else { return Ok(None) };
+    let Some(id) = earlier_id(spec, &found) else { return Ok(None) };
     if has_claims {
         let message = format!(
             "Secret {name} has the CAs of an earlier cluster: set spec.clusterId to {id} if the \
@@ -56,15 +56,15 @@ pub(crate) async fn discard_leftover_cas(
     }
     let patch = json!({"data": null, "metadata": {
         "resourceVersion": found.resource_version(),
-        "annotations": {CLUSTER_ID: cluster.id, REPLACE: null},
+        "annotations": {CLUSTER_ID: spec.id, REPLACE: null},
     }});
-    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
-    tracing::info!(cluster = cluster.name, "discarded the CAs of a deleted cluster");
+    tracing::info!(cluster = spec.name, "discarded the CAs of a deleted cluster");
     Ok(None)
 }
 
 /// Returns the ID of the deleted cluster that left this CA Secret behind, if one did.
-fn earlier_id<'a>(cluster: &Spec, secret: &'a Secret) -> Option<&'a String> {
-    secret.annotations().get(CLUSTER_ID).filter(|id| **id != cluster.id)
+fn earlier_id<'a>(spec: &Spec, secret: &'a Secret) -> Option<&'a String> {
+    secret.annotations().get(CLUSTER_ID).filter(|id| **id != spec.id)
 }

@@ -27,13 +27,13 @@ pub(super) type SecretData = BTreeMap<String, String>;
 /// Reads a Secret and checks that the cluster owns it.
 pub(super) async fn read(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     name: &str,
 ) -> Result<Result<Option<Secret>, Conflict>, Error> {
-    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let Some(found) = api.get_opt(name).await? else { return Ok(Ok(None)) };
     let live = json!({"metadata": found.metadata});
-    if let Err(conflict) = check_owner(cluster, &format!("Secret {name}"), &live) {
+    if let Err(conflict) = check_owner(spec, &format!("Secret {name}"), &live) {
         return Ok(Err(conflict));
     }
     Ok(Ok(Some(found)))
@@ -75,21 +75,20 @@ pub(super) async fn write(
 /// CAs are retained if any PVC is.
 pub(super) async fn ca_metadata(
     client: &Client,
-    cluster: &Spec,
+    spec: &Spec,
     found: Option<&Secret>,
 ) -> kube::Result<ObjectMeta> {
-    let name = cluster.ca_secret();
-    let mut is_owned = cluster.deletes_claims();
-    let has_owner =
-        |it: &Secret| it.owner_references().iter().any(|it| it.uid == cluster.owner.uid);
+    let name = spec.ca_secret();
+    let mut is_owned = spec.deletes_claims();
+    let has_owner = |it: &Secret| it.owner_references().iter().any(|it| it.uid == spec.owner.uid);
     if let Some(found) = found.filter(|it| has_owner(it) != is_owned) {
         let patch = json!({"metadata": {
             "resourceVersion": found.resource_version(),
-            "ownerReferences": is_owned.then_some([&cluster.owner]),
-            "annotations": {CLUSTER_ID: cluster.id},
-            "labels": {INSTANCE: is_owned.then_some(&cluster.name)},
+            "ownerReferences": is_owned.then_some([&spec.owner]),
+            "annotations": {CLUSTER_ID: spec.id},
+            "labels": {INSTANCE: is_owned.then_some(&spec.name)},
         }});
-        let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+        let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
         match api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await {
             // See `k8s::secret`.
             Err(kube::Error::Api(status)) if is_final(status.code) => {
@@ -100,8 +99,8 @@ pub(super) async fn ca_metadata(
             result => drop(result?),
         }
     }
-    let mut metadata = metadata(cluster, &name, None);
-    metadata.annotations = Some([(CLUSTER_ID.to_owned(), cluster.id.clone())].into());
+    let mut metadata = metadata(spec, &name, None);
+    metadata.annotations = Some([(CLUSTER_ID.to_owned(), spec.id.clone())].into());
     if !is_owned {
         metadata.owner_references = None;
         metadata.labels.get_or_insert_default().remove(INSTANCE);
@@ -110,9 +109,9 @@ pub(super) async fn ca_metadata(
 }
 
 /// Applies a change of `deleteClaim` to the CA Secret, without issuing certificates.
-pub(crate) async fn update_ca_owner(client: &Client, cluster: &Spec) -> Result<(), Error> {
-    if let Ok(found) = read(client, cluster, &cluster.ca_secret()).await? {
-        ca_metadata(client, cluster, found.as_ref()).await?;
+pub(crate) async fn update_ca_owner(client: &Client, spec: &Spec) -> Result<(), Error> {
+    if let Ok(found) = read(client, spec, &spec.ca_secret()).await? {
+        ca_metadata(client, spec, found.as_ref()).await?;
     }
     Ok(())
 }

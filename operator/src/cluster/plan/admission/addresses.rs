@@ -49,8 +49,7 @@ pub(super) fn withhold(
     // The address of a load balancer is known only once its broker has restarted.
     let mut all = moved.into_iter().flat_map(|it| endpoints::of_listener(&requested, it));
     let is_unknown = all.any(|it| addresses::is_pending(&requested, it, observed));
-    if !is_unknown
-        || !revocation::is_requested(&desired_state(&kept, state).ok()?.cluster, observed)
+    if !is_unknown || !revocation::is_requested(&desired_state(&kept, state).ok()?.target, observed)
     {
         return None;
     }

@@ -6,8 +6,8 @@ use barnabas_crds::cluster::RestorePhase;
 use crate::cluster::history::History;
 use crate::cluster::spec::Spec;
 
-pub(crate) fn phase(resource: &KafkaCluster) -> RestorePhase {
-    let restore = resource.status.as_ref().and_then(|status| status.restore.as_ref());
+pub(crate) fn phase(cluster: &KafkaCluster) -> RestorePhase {
+    let restore = cluster.status.as_ref().and_then(|status| status.restore.as_ref());
     restore.map(|restore| restore.phase).unwrap_or_default()
 }
 

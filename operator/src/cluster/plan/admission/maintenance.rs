@@ -34,8 +34,8 @@ pub(super) fn withhold(
         return None;
     }
     let admitted = history.admitted(spec).filter(|it| it != spec)?;
-    let old = desired_state(&admitted, state).ok()?.cluster;
-    let new = desired_state(spec, state).ok()?.cluster;
+    let old = desired_state(&admitted, state).ok()?.target;
+    let new = desired_state(spec, state).ok()?.target;
     // Until the quorum has formed, there are no clients.
     let restarts = restarts(&old, &new, &state.observed).filter(|_| old.quorum_formed)?;
     let restarts_all = restarts.values().flatten().count() == new.nodes().count();

@@ -109,12 +109,12 @@ mod tests {
     fn omits_only_new_listener_and_never_disables_acls() {
         let (listener, secret) = ("my-sso".to_owned(), "ca".to_owned());
         let missing = [Conflict::IssuerCa { listener, secret, why: CertificateError::Missing }];
-        let mut cluster = with_console(BOTH);
-        let rest = withhold(cluster.spec.clone(), &missing, &Observed::default());
-        assert_eq!(rest.listeners, cluster.listeners[..1]);
+        let mut target = with_console(BOTH);
+        let rest = withhold(target.spec.clone(), &missing, &Observed::default());
+        assert_eq!(rest.listeners, target.listeners[..1]);
         assert!(rest.console().is_none());
-        assert_eq!(withhold(cluster.spec.clone(), &missing, &running(&cluster)), cluster.spec);
-        cluster.spec.listeners[0].authentication = None;
-        assert_eq!(withhold(cluster.spec.clone(), &missing, &Observed::default()), cluster.spec);
+        assert_eq!(withhold(target.spec.clone(), &missing, &running(&target)), target.spec);
+        target.spec.listeners[0].authentication = None;
+        assert_eq!(withhold(target.spec.clone(), &missing, &Observed::default()), target.spec);
     }
 }

@@ -8,14 +8,14 @@ use crate::cluster::resources::pod_disruption_budget;
 
 /// Controllers 0 to 2 and brokers 10 to 12, on the hosts 0 to 2.
 struct Case {
-    cluster: Target,
+    target: Target,
     state: ClusterState,
 }
 
 impl Case {
     fn new() -> Self {
-        let cluster = dedicated_controller_cluster();
-        let (mut observed, mut live) = (running(&cluster), healthy());
+        let target = dedicated_controller_cluster();
+        let (mut observed, mut live) = (running(&target), healthy());
         for (name, pod) in &mut observed.pods {
             pod.spec.as_mut().unwrap().node_name = name.chars().last().map(String::from);
         }
@@ -23,7 +23,7 @@ impl Case {
         for it in &mut live.partitions {
             it.replicas.iter_mut().chain(&mut it.isr).for_each(|id| *id += 10);
         }
-        Self { cluster, state: ClusterState { observed, live: Some(live), ..Default::default() } }
+        Self { target, state: ClusterState { observed, live: Some(live), ..Default::default() } }
     }
 
     fn set_unready(&mut self, pod: &str, is_main_ready: bool) {
@@ -41,8 +41,8 @@ impl Case {
 
     /// Applies the budget, and returns its exempt pods.
     fn reconcile(&mut self) -> Vec<String> {
-        let budget = desired(&self.cluster, &self.state);
-        *self.object() = json!(pod_disruption_budget::build(&self.cluster, &budget));
+        let budget = desired(&self.target, &self.state);
+        *self.object() = json!(pod_disruption_budget::build(&self.target, &budget));
         assert_eq!(self.state.observed.budget().as_ref(), Some(&budget));
         Vec::from_iter(budget.exempt)
     }
@@ -50,13 +50,13 @@ impl Case {
 
 #[test]
 fn closes_while_replica_or_voter_is_missing() {
-    let cluster = three_node_cluster();
+    let target = three_node_cluster();
     let is_open = |edit: fn(&mut KafkaState)| {
         let mut live = healthy();
         edit(&mut live);
         let state =
-            ClusterState { observed: running(&cluster), live: Some(live), ..Default::default() };
-        desired(&cluster, &state).is_open
+            ClusterState { observed: running(&target), live: Some(live), ..Default::default() };
+        desired(&target, &state).is_open
     };
     assert!(is_open(|_| {}));
     assert!(!is_open(|live| live.partitions[0].isr.truncate(2)));
@@ -84,12 +84,12 @@ fn withdraws_exemptions_before_voters_change() {
     case.set_unready("events-control-0", true);
     case.reconcile();
     assert_eq!(case.reconcile(), ["events-control-0"]);
-    case.cluster.known_voters = [0, 1, 2].into();
-    case.cluster.budget = desired(&case.cluster, &case.state);
+    case.target.known_voters = [0, 1, 2].into();
+    case.target.budget = desired(&case.target, &case.state);
     let removal = PlanStep::Kafka(AdminRequest::RemoveVoter { id: 2, directory: Uuid::default() });
     let scheduled = |case: &Case| {
         let mut schedule = Schedule { steps: vec![removal.clone()], started: None };
-        close_for_steps(&mut schedule, &case.cluster, &case.state);
+        close_for_steps(&mut schedule, &case.target, &case.state);
         schedule.steps
     };
     let [closing] = &scheduled(&case)[..] else { panic!("the removal must wait") };
@@ -114,7 +114,7 @@ fn stopped_pods_are_always_evictable_but_failing_sidecars_are_not() {
     case.state.live = None;
     case.set_unready("events-brokers-10", false);
     case.set_unready("events-brokers-11", false);
-    assert!(desired(&case.cluster, &case.state).exempts_unready);
+    assert!(desired(&case.target, &case.state).exempts_unready);
     case.set_unready("events-brokers-12", true);
     assert_eq!(case.reconcile(), ["events-brokers-10", "events-brokers-11"]);
     assert!(!case.state.observed.budget().unwrap().exempts_unready);

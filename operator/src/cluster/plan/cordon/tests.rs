@@ -25,14 +25,14 @@ fn with_marks(marked: &[i32], mark: &str) -> Observed {
 
 /// A cluster with this desired broker count.
 fn cluster_with_brokers(brokers: i32, observed: &Observed) -> Target {
-    let mut cluster = three_node_cluster();
-    cluster.pools[0].replicas = brokers;
-    cluster.leaving = scale::leaving(&cluster, observed);
-    cluster
+    let mut target = three_node_cluster();
+    target.pools[0].replicas = brokers;
+    target.leaving = scale::leaving(&target, observed);
+    target
 }
 
-fn steps(cluster: &Target, observed: &Observed, live: Option<&KafkaState>) -> Vec<PlanStep> {
-    super::steps(cluster, &cluster.leaving, observed, live)
+fn steps(target: &Target, observed: &Observed, live: Option<&KafkaState>) -> Vec<PlanStep> {
+    super::steps(target, &target.leaving, observed, live)
 }
 
 fn cordoned(cordoned: bool) -> KafkaState {
@@ -58,11 +58,11 @@ fn cordon(id: i32, leaving: bool) -> PlanStep {
 fn cordons_broker_before_removing_it() {
     let reconcile = |marked: &[i32], live: &KafkaState| {
         let observed = with_disks(marked);
-        let mut cluster = cluster_with_brokers(2, &observed);
-        let waits = hold(&mut cluster, &observed, Some(live));
-        assert_eq!(cluster.brokers(), if waits.is_some() { 3 } else { 2 });
-        assert!(cluster.voters.contains(&2));
-        (waits, steps(&cluster, &observed, Some(live)))
+        let mut target = cluster_with_brokers(2, &observed);
+        let waits = hold(&mut target, &observed, Some(live));
+        assert_eq!(target.brokers(), if waits.is_some() { 3 } else { 2 });
+        assert!(target.voters.contains(&2));
+        (waits, steps(&target, &observed, Some(live)))
     };
     let waits = Some("waiting for brokers 2 to be cordoned before removal".to_owned());
     let first = vec![mark_as(2, Some(MOVING)), cordon(2, true)];
@@ -77,11 +77,11 @@ fn cordons_broker_before_removing_it() {
 fn removes_broker_that_never_started() {
     let reconcile = |marked: &[i32]| {
         let observed = with_disks(marked);
-        let mut cluster = cluster_with_brokers(2, &observed);
+        let mut target = cluster_with_brokers(2, &observed);
         let mut live = cordoned(true);
         live.brokers.remove(&2);
-        let waits = hold(&mut cluster, &observed, Some(&live));
-        (waits.is_some(), steps(&cluster, &observed, Some(&live)))
+        let waits = hold(&mut target, &observed, Some(&live));
+        (waits.is_some(), steps(&target, &observed, Some(&live)))
     };
     assert_eq!(reconcile(&[]), (true, vec![mark_as(2, Some(MOVING))]));
     assert_eq!(reconcile(&[2]), (false, vec![]));
@@ -90,45 +90,45 @@ fn removes_broker_that_never_started() {
 #[test]
 fn uncordons_retained_broker() {
     let observed = with_disks(&[2]);
-    let mut cluster = cluster_with_brokers(3, &observed);
-    assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
+    let mut target = cluster_with_brokers(3, &observed);
+    assert_eq!(hold(&mut target, &observed, Some(&healthy())), None);
     let again = [cordon(2, false), mark(2, false)];
-    assert_eq!(steps(&cluster, &observed, Some(&healthy())), again);
+    assert_eq!(steps(&target, &observed, Some(&healthy())), again);
     let mut live = healthy();
     live.brokers.remove(&2);
-    assert_eq!(steps(&cluster, &observed, Some(&live)), [], "broker has not rejoined yet");
-    assert_eq!(steps(&cluster, &observed, None), []);
-    assert_eq!(steps(&cluster, &with_disks(&[]), Some(&healthy())), []);
+    assert_eq!(steps(&target, &observed, Some(&live)), [], "broker has not rejoined yet");
+    assert_eq!(steps(&target, &observed, None), []);
+    assert_eq!(steps(&target, &with_disks(&[]), Some(&healthy())), []);
 }
 
 #[test]
 fn keeps_drained_broker_cordoned() {
     let observed = with_disks(&[]);
-    let mut cluster = cluster_with_brokers(3, &observed);
-    cluster.drained = [1].into();
-    assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
+    let mut target = cluster_with_brokers(3, &observed);
+    target.drained = [1].into();
+    assert_eq!(hold(&mut target, &observed, Some(&healthy())), None);
     let first = [mark_as(1, Some(DRAINED)), cordon(1, true)];
-    assert_eq!(steps(&cluster, &observed, Some(&healthy())), first);
-    assert_eq!(steps(&cluster, &with_marks(&[1], DRAINED), Some(&cordoned(true))), []);
+    assert_eq!(steps(&target, &observed, Some(&healthy())), first);
+    assert_eq!(steps(&target, &with_marks(&[1], DRAINED), Some(&cordoned(true))), []);
 }
 
 #[test]
 fn marks_pvc_of_drained_broker_for_removal() {
     let observed = with_marks(&[2], DRAINED);
-    let mut cluster = cluster_with_brokers(2, &observed);
-    cluster.drained = [2].into();
+    let mut target = cluster_with_brokers(2, &observed);
+    target.drained = [2].into();
     let live = cordoned(true);
-    assert!(hold(&mut cluster, &observed, Some(&live)).is_some());
-    assert_eq!(steps(&cluster, &observed, Some(&live)), [mark(2, true), cordon(2, true)]);
+    assert!(hold(&mut target, &observed, Some(&live)).is_some());
+    assert_eq!(steps(&target, &observed, Some(&live)), [mark(2, true), cordon(2, true)]);
 }
 
 #[test]
 fn restarts_forgotten_broker_that_has_replicas() {
     let mut observed = with_disks(&[2]);
     observed.stateful_sets = running(&cluster_with_brokers(2, &observed)).stateful_sets;
-    let cluster = cluster_with_brokers(2, &observed);
-    assert_eq!(steps(&cluster, &observed, Some(&cordoned(true))), []);
-    assert_eq!(steps(&cluster, &observed, Some(&healthy())), [mark_as(2, Some(MOVING))]);
+    let target = cluster_with_brokers(2, &observed);
+    assert_eq!(steps(&target, &observed, Some(&cordoned(true))), []);
+    assert_eq!(steps(&target, &observed, Some(&healthy())), [mark_as(2, Some(MOVING))]);
     observed.claims = with_marks(&[2], MOVING).claims;
-    assert_eq!(scale::leaving(&cluster, &observed), [2].into());
+    assert_eq!(scale::leaving(&target, &observed), [2].into());
 }

@@ -28,27 +28,27 @@ pub(super) struct ConfigDiff {
 }
 
 impl ConfigDiff {
-    pub(super) fn new(cluster: &Target, state: &ClusterState, ledger: &ConfigLedger) -> Self {
-        let diff = Self::compute(cluster, state, ledger, &[]);
+    pub(super) fn new(target: &Target, state: &ClusterState, ledger: &ConfigLedger) -> Self {
+        let diff = Self::compute(target, state, ledger, &[]);
         if RETENTION.iter().any(|name| diff.values.contains_key(*name)) {
-            return Self::compute(cluster, state, ledger, &RETENTION);
+            return Self::compute(target, state, ledger, &RETENTION);
         }
         diff
     }
 
     /// The `immediate` configs do not wait for a pending restart.
     fn compute(
-        cluster: &Target,
+        target: &Target,
         state: &ClusterState,
         ledger: &ConfigLedger,
         immediate: &[&str],
     ) -> Self {
-        let templates = config_files::in_templates(cluster, &state.observed);
+        let templates = config_files::in_templates(target, &state.observed);
         let pods = config_files::in_pods(&state.observed);
         let mut diff = Self::default();
         for &name in NAMES.iter().filter(|name| **name != MIN_ISR) {
-            let Some(desired) = effective_value(name, &cluster.config) else { continue };
-            let (specified, entry) = (cluster.config.get(name), ledger.cluster.get(name));
+            let Some(desired) = effective_value(name, &target.config) else { continue };
+            let (specified, entry) = (target.config.get(name), ledger.cluster.get(name));
             let recorded = entry.and_then(LedgerEntry::value);
             let current = state.live.as_ref().map_or(recorded, |live| live.defaults.get(name));
 
@@ -64,14 +64,14 @@ impl ConfigDiff {
             let is_manual =
                 current.is_some() && current != recorded && entry != Some(&LedgerEntry::Pending);
             let may_replace =
-                specified.is_some() && (entry.is_some() || cluster.gate != RolloutGate::Rollback);
+                specified.is_some() && (entry.is_some() || target.gate != RolloutGate::Rollback);
             if is_manual && !may_replace {
                 diff.released.extend((entry.is_some() && !is_needed).then_some(name));
                 continue;
             }
             let is_applied = current == Some(&desired) && current == recorded;
             let is_done = if is_needed { is_applied } else { entry.is_none() };
-            if is_done || is_needed && config_files::is_set_by_pool(cluster, name) {
+            if is_done || is_needed && config_files::is_set_by_pool(target, name) {
                 continue;
             }
             diff.change.insert(name.to_owned(), is_needed.then(|| desired.clone()));

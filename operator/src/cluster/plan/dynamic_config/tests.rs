@@ -20,18 +20,18 @@ const WEEK: &str = "604800000";
 
 #[derive(Clone)]
 struct Model {
-    cluster: Target,
+    target: Target,
     state: ClusterState,
     overrides: BTreeMap<i32, Configs>,
 }
 
 impl Model {
     fn new(config: &[(&str, &str)]) -> Self {
-        let cluster = three_node_cluster();
-        let mut observed = running(&cluster);
+        let target = three_node_cluster();
+        let mut observed = running(&target);
         observed.stateful_sets.clear();
         let state = ClusterState { observed, live: Some(healthy()), ..ClusterState::default() };
-        let mut model = Self { cluster, state, overrides: BTreeMap::new() };
+        let mut model = Self { target, state, overrides: BTreeMap::new() };
         model.set_by_hand(None, MIN_ISR, "2");
         model.edit(config);
         model.restart(&[0, 1, 2]);
@@ -39,13 +39,13 @@ impl Model {
     }
 
     fn edit(&mut self, config: &[(&str, &str)]) {
-        self.cluster.config = config.iter().map(|&(k, v)| (k.to_owned(), v.to_owned())).collect();
-        config_files::pin(&mut self.cluster, &self.state.observed);
-        self.state.observed.stateful_sets = running(&self.cluster).stateful_sets;
+        self.target.config = config.iter().map(|&(k, v)| (k.to_owned(), v.to_owned())).collect();
+        config_files::pin(&mut self.target, &self.state.observed);
+        self.state.observed.stateful_sets = running(&self.target).stateful_sets;
     }
 
     fn template(&self) -> PodTemplateSpec {
-        template(&self.cluster, &self.cluster.pools[0])
+        template(&self.target, &self.target.pools[0])
     }
 
     fn restart(&mut self, ids: &[i32]) {
@@ -53,7 +53,7 @@ impl Model {
             let mut pod = json!(self.template());
             pod["status"] = json!({"phase": "Running", "podIP": "127.0.0.1"});
             let pod = serde_json::from_value(pod).unwrap();
-            self.state.observed.pods.insert(self.cluster.pools[0].pod(*id), pod);
+            self.state.observed.pods.insert(self.target.pools[0].pod(*id), pod);
         }
     }
 
@@ -71,7 +71,7 @@ impl Model {
     fn values(&mut self, name: &str) -> [String; 3] {
         [0, 1, 2].map(|id| {
             let mut observed = self.state.observed.clone();
-            observed.pods.retain(|pod, _| *pod == self.cluster.pools[0].pod(id));
+            observed.pods.retain(|pod, _| *pod == self.target.pools[0].pod(id));
             let mut configs = config_files::in_pods(&observed).remove(0);
             configs.extend(self.layer(None).clone());
             configs.extend(self.layer(Some(id)).clone());
@@ -86,8 +86,8 @@ impl Model {
     }
 
     fn proposal(&mut self, gate: RolloutGate) -> Proposal {
-        self.cluster.gate = gate;
-        propose(&self.cluster, &self.state, true)
+        self.target.gate = gate;
+        propose(&self.target, &self.state, true)
     }
 
     /// Executes the proposed step, with an operator that is killed after this many `writes`.
@@ -125,7 +125,7 @@ impl Model {
     }
 
     fn pending(&self) -> [bool; 3] {
-        [0, 1, 2].map(|id| is_pending(&self.cluster, &self.state, id))
+        [0, 1, 2].map(|id| is_pending(&self.target, &self.state, id))
     }
 
     fn assert_nothing_left(&mut self) {
@@ -209,7 +209,7 @@ fn is_not_held_during_revocation() {
     let mut model = Model::new(&[]);
     model.edit(&[(MS, "2")]);
     model.settle(Open);
-    model.cluster.listeners.clear();
+    model.target.listeners.clear();
     model.edit(&[(MS, "3")]);
     let proposal = model.proposal(Canary(0));
     assert_eq!((proposal.operation, proposal.steps.len()), (Operation::Housekeeping, 1));
@@ -242,7 +242,7 @@ fn rollback_of_mixed_edit_restores_template() {
 fn refreshes_file_for_new_image_or_crash_loop() {
     let model = Model::new(&[(MS, "1")]);
     let (mut upgraded, mut crashing) = (model.clone(), model);
-    upgraded.cluster.image.push('2');
+    upgraded.target.image.push('2');
     for pod in crashing.state.observed.pods.values_mut() {
         let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
         let status = json!({"containerStatuses": [{"name": "broker", "state": state}]});
@@ -289,13 +289,13 @@ fn copies_ledger_to_new_controller_pool() {
     let mut model = Model::new(&[]);
     model.edit(&[(MS, "2")]);
     model.settle(Open);
-    let mut pool = model.cluster.pools[0].clone();
+    let mut pool = model.target.pools[0].clone();
     pool.first_node_id = 10;
     let mut claim = PersistentVolumeClaim::default();
     claim.metadata.name = Some(pool.claim(10));
     model.state.observed.claims.insert(pool.claim(10), claim);
-    model.cluster.pools.push(pool);
-    assert_eq!(ledger_claims(&model.cluster, &model.state.observed).len(), 2);
+    model.target.pools.push(pool);
+    assert_eq!(ledger_claims(&model.target, &model.state.observed).len(), 2);
     let proposal = model.proposal(Open);
     assert_eq!((proposal.operation, proposal.steps.len()), (Operation::Housekeeping, 1));
 }
@@ -333,14 +333,14 @@ fn sets_cluster_only_config_after_canary() {
 fn retries_rejected_change_only_after_edit() {
     let mut model = Model::new(&[]);
     model.edit(&[(MS, "2")]);
-    let rejected = RejectedConfigs { settings: settings(&model.cluster), message: "why".into() };
+    let rejected = RejectedConfigs { settings: settings(&model.target), message: "why".into() };
     model.store(&ConfigLedger { rejected: Some(rejected), ..ConfigLedger::default() });
-    assert!(rejection(&model.cluster, &model.state).unwrap().ends_with(": why"));
+    assert!(rejection(&model.target, &model.state).unwrap().ends_with(": why"));
     assert_eq!(model.proposal(Canary(0)), Proposal::housekeeping([]));
     model.edit(&[(MS, "3")]);
     assert_eq!(model.settle(Open), ["3"; 3]);
     assert_eq!(ConfigLedger::read(&model.state.observed).rejected, None);
     model.edit(&[(MS, "4"), ("group.share.assignment.interval.ms", "9999999")]);
-    assert!(rejection(&model.cluster, &model.state).unwrap().contains("must be between"));
+    assert!(rejection(&model.target, &model.state).unwrap().contains("must be between"));
     assert_eq!(model.proposal(Open).steps, []);
 }

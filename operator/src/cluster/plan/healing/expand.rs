@@ -20,16 +20,16 @@ enum Remedy {
     RaiseLimit,
 }
 
-pub(super) fn steps(cluster: &Target, state: &ClusterState) -> Vec<KubeAction> {
-    let steps = cluster.nodes().filter_map(|(id, pool)| match remedy(id, pool, state)? {
+pub(super) fn steps(target: &Target, state: &ClusterState) -> Vec<KubeAction> {
+    let steps = target.nodes().filter_map(|(id, pool)| match remedy(id, pool, state)? {
         Remedy::Expand(size) => Some(KubeAction::ResizeClaim { name: pool.claim(id), size }),
         Remedy::RaiseLimit => None,
     });
     steps.collect()
 }
 
-pub(super) fn status_note(cluster: &Target, state: &ClusterState) -> Option<String> {
-    let mut nodes = cluster.nodes();
+pub(super) fn status_note(target: &Target, state: &ClusterState) -> Option<String> {
+    let mut nodes = target.nodes();
     let (id, pool) =
         nodes.find(|(id, pool)| matches!(remedy(*id, pool, state), Some(Remedy::RaiseLimit)))?;
     Some(format!(

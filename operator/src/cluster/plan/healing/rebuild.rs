@@ -26,19 +26,19 @@ const POD_AGE_MIN: SignedDuration = SignedDuration::from_secs(10);
 /// How long a rebuild holds back rollouts. A config change may be what the node needs to catch up.
 const IN_PROGRESS_MAX: SignedDuration = SignedDuration::from_mins(15);
 
-pub(super) fn propose(cluster: &Target, state: &ClusterState) -> Proposal {
+pub(super) fn propose(target: &Target, state: &ClusterState) -> Proposal {
     let mut proposal = Proposal::idle(Operation::Rebuild);
-    for (id, pool, node) in lost(cluster, state) {
+    for (id, pool, node) in lost(target, state) {
         let reason = format!("Node {node} was deleted with its local volume");
         proposal.actions.push(action(ActionType::RebuildBroker, reason, [id]));
-        if proposal.steps.is_empty() && check(id, pool, cluster, state).is_ok() {
+        if proposal.steps.is_empty() && check(id, pool, target, state).is_ok() {
             let (claim, pod, node) = (pool.claim(id), pool.pod(id), node.to_owned());
             let step = RebuildStep::ReplaceVolume { claim, pod, node };
             proposal.steps.push(PlanStep::Kubernetes(KubeAction::Rebuild(step)));
         }
     }
-    proposal.in_progress = cluster.self_healing.rebuild_lost_brokers
-        && cluster.nodes().any(|(id, pool)| is_refilling(id, pool, state));
+    proposal.in_progress = target.self_healing.rebuild_lost_brokers
+        && target.nodes().any(|(id, pool)| is_refilling(id, pool, state));
     proposal
 }
 
@@ -60,7 +60,7 @@ fn is_refilling(id: i32, pool: &Pool, state: &ClusterState) -> bool {
 }
 
 /// Starts and cancels grace periods, and completes an interrupted rebuild.
-pub(super) fn housekeeping(cluster: &Target, state: &ClusterState) -> Vec<RebuildStep> {
+pub(super) fn housekeeping(target: &Target, state: &ClusterState) -> Vec<RebuildStep> {
     let observed = &state.observed;
     let step = |(id, pool): (i32, &Pool)| {
         let name = pool.claim(id);
@@ -70,31 +70,31 @@ pub(super) fn housekeeping(cluster: &Target, state: &ClusterState) -> Vec<Rebuil
             return has_changed.then_some(RebuildStep::Mark { claim: name, since });
         }
         let pod = observed.pods.get(&pool.pod(id))?;
-        let is_stranded = cluster.self_healing.rebuild_lost_brokers
+        let is_stranded = target.self_healing.rebuild_lost_brokers
             && !observed.terminating.contains(&name)
             && unschedulable(pod).is_some()
             && pod.metadata.deletion_timestamp.is_none()
             && observed.at.duration_since(pod.creation_timestamp()?.0) >= POD_AGE_MIN;
         is_stranded.then(|| RebuildStep::RecreatePod { pod: pool.pod(id) })
     };
-    cluster.nodes().filter_map(step).collect()
+    target.nodes().filter_map(step).collect()
 }
 
-pub(super) fn status_note(cluster: &Target, state: &ClusterState) -> Option<String> {
+pub(super) fn status_note(target: &Target, state: &ClusterState) -> Option<String> {
     if let Some(error) = &state.healing.error {
         return Some(format!("rebuildLostBrokers cannot check for deleted Nodes: {error}"));
     }
-    lost(cluster, state).find_map(|(id, pool, node)| {
-        let (why, pod) = (check(id, pool, cluster, state).err()?, pool.pod(id));
+    lost(target, state).find_map(|(id, pool, node)| {
+        let (why, pod) = (check(id, pool, target, state).err()?, pool.pod(id));
         Some(format!("Node {node} was deleted, but {pod} cannot be rebuilt yet: {why}"))
     })
 }
 
 fn lost<'a>(
-    cluster: &'a Target,
+    target: &'a Target,
     state: &'a ClusterState,
 ) -> impl Iterator<Item = (i32, &'a Pool, &'a str)> {
-    let nodes = cluster.nodes().filter(|_| cluster.self_healing.rebuild_lost_brokers);
+    let nodes = target.nodes().filter(|_| target.self_healing.rebuild_lost_brokers);
     nodes.filter_map(|(id, pool)| Some((id, pool, state.healing.lost.get(&id)?.as_str())))
 }
 
@@ -103,7 +103,7 @@ fn lost_since(claim: &PersistentVolumeClaim) -> Option<Timestamp> {
 }
 
 /// Fails with the reason why the volume of node `id` must not be deleted now.
-fn check(id: i32, pool: &Pool, cluster: &Target, state: &ClusterState) -> Result<(), String> {
+fn check(id: i32, pool: &Pool, target: &Target, state: &ClusterState) -> Result<(), String> {
     let live = state.live.as_ref().ok_or("the brokers do not respond")?;
     let (quorum, observed) = (&live.quorum, &state.observed);
     let survives = |id: &i32| !state.healing.lost.contains_key(id);
@@ -126,7 +126,7 @@ fn check(id: i32, pool: &Pool, cluster: &Target, state: &ClusterState) -> Result
             && quorum.voters.get(&id) != Some(&false)
             && (!pool.broker || is_unfenced(id, live))
     };
-    let unhealthy = cluster.nodes().filter(|(id, pool)| !is_healthy(*id, pool)).map(|(id, _)| id);
+    let unhealthy = target.nodes().filter(|(id, pool)| !is_healthy(*id, pool)).map(|(id, _)| id);
     let lagging = live.partitions.iter().flat_map(Partition::out_of_sync_replicas);
     if let Some(other) = unhealthy.chain(lagging).find(survives) {
         return Err(format!("node {other} must be ready and in sync first"));

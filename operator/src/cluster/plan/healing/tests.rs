@@ -23,17 +23,17 @@ fn from<T: DeserializeOwned>(value: Value) -> T {
 }
 
 struct World {
-    cluster: Target,
+    target: Target,
     state: ClusterState,
 }
 
 impl World {
-    fn new(mut cluster: Target) -> Self {
-        cluster.self_healing.rebuild_lost_brokers = true;
-        cluster.pools[0].auto_expand = from(json!({"maxSize": "40Gi"}));
-        let (mut observed, live) = (running(&cluster), Some(healthy()));
+    fn new(mut target: Target) -> Self {
+        target.self_healing.rebuild_lost_brokers = true;
+        target.pools[0].auto_expand = from(json!({"maxSize": "40Gi"}));
+        let (mut observed, live) = (running(&target), Some(healthy()));
         observed.at += SignedDuration::from_secs(60);
-        Self { cluster, state: ClusterState { observed, live, ..ClusterState::default() } }
+        Self { target, state: ClusterState { observed, live, ..ClusterState::default() } }
     }
 
     /// Broker 0 with these sizes in GiB.
@@ -53,7 +53,7 @@ impl World {
     /// Three nodes, of which `ids` lost their Node a minute ago.
     fn with_lost(ids: &[i32]) -> Self {
         let mut world = Self::new(three_node_cluster());
-        let (pool, start) = (world.cluster.pools[0].clone(), Timestamp::UNIX_EPOCH.to_string());
+        let (pool, start) = (world.target.pools[0].clone(), Timestamp::UNIX_EPOCH.to_string());
         for &id in ids {
             let claim = json!({"metadata": {"annotations": {NODE_LOST_AT: start}}});
             world.state.observed.claims.insert(pool.claim(id), from(claim));
@@ -83,7 +83,7 @@ impl World {
 
     /// Summarizes all proposed steps.
     fn steps(&self) -> String {
-        let steps = propose(&self.cluster, &self.state).into_iter().flat_map(|it| it.steps);
+        let steps = propose(&self.target, &self.state).into_iter().flat_map(|it| it.steps);
         let summaries = steps.map(|step| match step {
             PlanStep::Kubernetes(KubeAction::ResizeClaim { size, .. }) => size.0,
             PlanStep::Kubernetes(KubeAction::Rebuild(step)) => match step {
@@ -98,20 +98,20 @@ impl World {
 
     #[track_caller]
     fn assert_waits(&self, why: &str) {
-        let notes = status_notes(&self.cluster, &self.state).concat();
+        let notes = status_notes(&self.target, &self.state).concat();
         assert!(self.steps().is_empty() && notes.contains(why), "{why}: {} {notes}", self.steps());
     }
 }
 
 #[test]
 fn demotes_only_brokers_on_cordoned_nodes() {
-    let World { cluster, mut state } = World::new(dedicated_controller_cluster());
+    let World { target, mut state } = World::new(dedicated_controller_cluster());
     for (name, pod) in &mut state.observed.pods {
         pod.spec.as_mut().unwrap().node_name = name.chars().last().map(String::from);
     }
-    assert!(demoted(&cluster, &state).is_empty());
+    assert!(demoted(&target, &state).is_empty());
     state.healing.cordoned.insert("1".into());
-    assert_eq!(demoted(&cluster, &state), [11].into());
+    assert_eq!(demoted(&target, &state), [11].into());
 }
 
 #[test]
@@ -136,13 +136,13 @@ fn expands_a_filling_volume_up_to_the_limit() {
 #[test]
 fn expansion_is_opt_in_and_coexists_with_the_spec_size() {
     for claim in [(15, 10), (15, 15)] {
-        let World { cluster, state } = World::with_volume(claim, (9, 10), 9);
-        assert_eq!(resize::steps(&cluster.pools[0], &state.observed), []);
-        assert_eq!(resize::size_error(&cluster, &state.observed), None);
+        let World { target, state } = World::with_volume(claim, (9, 10), 9);
+        assert_eq!(resize::steps(&target.pools[0], &state.observed), []);
+        assert_eq!(resize::size_error(&target, &state.observed), None);
     }
     let [mut resized, mut disabled] = [(); 2].map(|()| World::with_volume((10, 10), (9, 10), 9));
-    resized.cluster.pools[0].volume_size.0 = "20Gi".into();
-    disabled.cluster.pools[0].auto_expand = None;
+    resized.target.pools[0].volume_size.0 = "20Gi".into();
+    disabled.target.pools[0].auto_expand = None;
     assert_eq!([resized.steps(), disabled.steps()], ["", ""]);
 }
 
@@ -164,7 +164,7 @@ fn rebuilds_only_when_safe() {
         edit(&mut world);
         world.assert_waits(why);
     };
-    waits("", |it| it.cluster.self_healing.rebuild_lost_brokers = false);
+    waits("", |it| it.target.self_healing.rebuild_lost_brokers = false);
     waits("do not respond", |it| it.state.live = None);
     waits("majority", |it| it.live().quorum.leader = None);
     waits("majority", |it| it.live().quorum.voters.extend([(2, false)]));
@@ -203,12 +203,12 @@ fn rebuild_is_in_progress_while_the_new_volume_fills() {
         }
         world.live().partitions[0].isr = vec![1, 2];
         edit(&mut world);
-        rebuild::propose(&world.cluster, &world.state).in_progress
+        rebuild::propose(&world.target, &world.state).in_progress
     };
     assert!(in_progress(|_| {}));
     assert!(!in_progress(|it| it.live().partitions[0].isr = vec![0, 1]), "an old volume lags");
     assert!(!in_progress(|it| it.state.observed.at += SignedDuration::from_mins(15)));
-    assert!(!in_progress(|it| it.cluster.self_healing.rebuild_lost_brokers = false));
+    assert!(!in_progress(|it| it.target.self_healing.rebuild_lost_brokers = false));
 }
 
 #[test]

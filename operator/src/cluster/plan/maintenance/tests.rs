@@ -8,26 +8,26 @@ use crate::cluster::remembered::PlanHistory;
 use crate::cluster::target::Target;
 
 struct Fixture {
-    cluster: Target,
+    target: Target,
     state: ClusterState,
 }
 
 impl Fixture {
     fn new(maintenance: &str) -> Self {
-        let cluster =
+        let target =
             cluster(|raw| raw.spec.maintenance = serde_yaml::from_str(maintenance).unwrap());
-        Self { cluster, state: ClusterState::default() }
+        Self { target, state: ClusterState::default() }
     }
 
     /// Reviews a proposal, stores the plan and returns its `heldBy`.
     fn held_by(&mut self, proposal: Proposal) -> String {
         self.state.remembered.history.plan =
-            review(&self.cluster, &self.state, &[proposal], true).status;
+            review(&self.target, &self.state, &[proposal], true).status;
         self.state.remembered.history.plan.clone().and_then(|plan| plan.held_by).unwrap_or_default()
     }
 
     fn approve(&mut self) {
-        self.cluster.approved_plan = self.state.remembered.history.plan.clone().map(|plan| plan.id);
+        self.target.approved_plan = self.state.remembered.history.plan.clone().map(|plan| plan.id);
     }
 }
 
@@ -46,7 +46,7 @@ fn approval_lasts_while_work_shrinks() {
     assert_eq!(it.held_by(roll(&[0, 1, 2])), "AwaitingApproval");
     it.approve();
     assert_eq!(it.held_by(roll(&[0, 1, 2])), "");
-    assert_eq!(review(&it.cluster, &it.state, &[], false).status, it.state.remembered.history.plan);
+    assert_eq!(review(&it.target, &it.state, &[], false).status, it.state.remembered.history.plan);
     assert_eq!(it.held_by(roll(&[1, 2])), "");
     assert_eq!(it.held_by(roll(&[0, 2])), "AwaitingApproval", "node 0 would restart twice");
 }
@@ -100,7 +100,7 @@ fn holds_everything_except_rollback_and_revocation() {
     ] {
         let mut it = Fixture::new(maintenance);
         assert_eq!(it.held_by(roll(&[0])), reason);
-        assert!(!allows(&it.cluster, &it.state, ActionType::RemoveNodes));
+        assert!(!allows(&it.target, &it.state, ActionType::RemoveNodes));
         for exempt in [Operation::Rollback, Operation::SecurityRoll] {
             assert_eq!(it.held_by(proposal(exempt, ActionType::Restart, &[0])), "");
         }
@@ -112,9 +112,9 @@ fn scale_down_needs_approval_of_plan_that_lists_it() {
     let mut it = Fixture::new("approval: Manual");
     it.held_by(roll(&[0]));
     it.approve();
-    assert!(!allows(&it.cluster, &it.state, ActionType::RemoveNodes));
+    assert!(!allows(&it.target, &it.state, ActionType::RemoveNodes));
     it.held_by(proposal(Operation::RemoveNodes, ActionType::RemoveNodes, &[3]));
-    assert!(!allows(&it.cluster, &it.state, ActionType::RemoveNodes));
+    assert!(!allows(&it.target, &it.state, ActionType::RemoveNodes));
     it.approve();
-    assert!(allows(&it.cluster, &it.state, ActionType::RemoveNodes));
+    assert!(allows(&it.target, &it.state, ActionType::RemoveNodes));
 }

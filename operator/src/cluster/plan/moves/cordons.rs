@@ -24,16 +24,16 @@ pub(super) fn manual(view: &MoveView<'_>) -> BTreeSet<i32> {
 }
 
 /// Returns the next value of `MoveState::own_cordons`.
-pub(super) fn own(cluster: &Target, state: &ClusterState) -> BTreeMap<i32, Option<Timestamp>> {
+pub(super) fn own(target: &Target, state: &ClusterState) -> BTreeMap<i32, Option<Timestamp>> {
     let mut all = state.moves.own_cordons.clone();
     all.retain(|_, lifted_at| {
         let lifted_at = *lifted_at.get_or_insert(state.observed.at);
         state.usage.at.is_none_or(|at| at.duration_since(lifted_at) < PROPAGATION)
     });
-    for (id, pool) in cluster.nodes() {
+    for (id, pool) in target.nodes() {
         let claim = state.observed.claims.get(&pool.claim(id));
         let is_marked = claim.is_some_and(|it| it.annotations().contains_key(LEAVING));
-        if is_marked || cluster.is_cordoned(id) {
+        if is_marked || target.is_cordoned(id) {
             all.insert(id, None);
         }
     }

@@ -15,13 +15,13 @@ pub(super) fn needs_election(view: &MoveView<'_>, partition: &Partition) -> bool
         partition.leader != Some(*id)
             && partition.isr.contains(id)
             && view.is_live(*id)
-            && !view.cluster.demoted.contains(id)
+            && !view.target.demoted.contains(id)
     })
 }
 
 /// The partitions that a demoted broker leads although another replica is preferred.
 pub(super) fn awaiting_election<'a>(view: &'a MoveView<'_>) -> impl Iterator<Item = &'a Partition> {
-    let is_demoted = |id: i32| view.cluster.demoted.contains(&id);
+    let is_demoted = |id: i32| view.target.demoted.contains(&id);
     let led = view.live.partitions.iter().filter(move |it| it.leader.is_some_and(is_demoted));
     led.filter(|it| needs_election(view, it))
 }
@@ -32,9 +32,7 @@ pub(super) fn evacuations(view: &MoveView<'_>, avoided: &BTreeSet<i32>) -> Vec<M
     let is_avoided = |replicas: &[i32]| replicas.first().is_some_and(|id| avoided.contains(id));
     let substitute = |partition: &Partition| {
         let can_lead = |id: &i32| {
-            partition.isr.contains(id)
-                && !avoided.contains(id)
-                && !view.cluster.demoted.contains(id)
+            partition.isr.contains(id) && !avoided.contains(id) && !view.target.demoted.contains(id)
         };
         let position = partition.replicas.iter().position(can_lead)?;
         Some(promotion(partition, position, Reason::Demotion))
@@ -56,7 +54,7 @@ pub(super) fn restorations(view: &MoveView<'_>) -> (Vec<Move>, Vec<(String, i32)
     let (mut moves, mut obsolete) = (Vec::new(), Vec::new());
     for (topic, leaders) in &view.moves.journal.displaced {
         for (&index, id) in leaders {
-            if view.cluster.demoted.contains(id) || view.moves.target_of(topic, index).is_some() {
+            if view.target.demoted.contains(id) || view.moves.target_of(topic, index).is_some() {
                 continue;
             }
             let found = view.partition(topic, index).and_then(|partition| {

@@ -31,12 +31,12 @@ pub(super) fn placement(view: &MoveView<'_>, topic: &str) -> Option<EligibleBrok
     let brokers: Brokers =
         view.live.brokers.iter().map(|(id, it)| (*id, it.rack.clone())).collect();
     let within = |names: &[String], racks: &[String]| {
-        let pools = view.cluster.pools.iter().filter(|pool| names.contains(&pool.name));
+        let pools = view.target.pools.iter().filter(|pool| names.contains(&pool.name));
         let members = (!names.is_empty()).then(|| pools.flat_map(Pool::node_ids).collect());
         EligibleBrokers::new(&brokers, members, &racks.iter().cloned().collect())
     };
     let own = within(&placement.pools, &placement.racks);
-    let is_shrinking = !view.cluster.leaving.is_empty() || !view.cluster.drained.is_empty();
+    let is_shrinking = !view.target.leaving.is_empty() || !view.target.drained.is_empty();
     if requirement.tenant_pools.is_empty() || !is_shrinking {
         return Some(own);
     }
@@ -49,22 +49,22 @@ pub(super) fn placement(view: &MoveView<'_>, topic: &str) -> Option<EligibleBrok
 
 /// The replication factor that an internal topic would be created with now. One that was created
 /// in a smaller cluster is raised to it.
-fn internal_replicas(cluster: &Target, topic: &str) -> Option<usize> {
-    let config = replicas_config(cluster, topic)?;
-    defaults::internal_replicas(cluster, config)
+fn internal_replicas(target: &Target, topic: &str) -> Option<usize> {
+    let config = replicas_config(target, topic)?;
+    defaults::internal_replicas(target, config)
 }
 
 /// The number of brokers that remain after a scale-in, if an internal topic has to follow it. A
 /// replication factor from `spec.config` is never lowered.
-fn internal_maximum(cluster: &Target, topic: &str) -> Option<usize> {
-    let config = replicas_config(cluster, topic)?;
-    let is_set = [config, OFFSETS_REPLICAS].iter().any(|it| cluster.config.contains_key(*it));
-    let staying = cluster.nodes().filter(|(id, pool)| pool.broker && !cluster.leaving.contains(id));
-    (!is_set && !cluster.leaving.is_empty()).then(|| staying.count().max(1))
+fn internal_maximum(target: &Target, topic: &str) -> Option<usize> {
+    let config = replicas_config(target, topic)?;
+    let is_set = [config, OFFSETS_REPLICAS].iter().any(|it| target.config.contains_key(*it));
+    let staying = target.nodes().filter(|(id, pool)| pool.broker && !target.leaving.contains(id));
+    (!is_set && !target.leaving.is_empty()).then(|| staying.count().max(1))
 }
 
-fn replicas_config(cluster: &Target, topic: &str) -> Option<&'static str> {
-    let has_registry = cluster.http_apis.iter().any(|api| api.kind == HttpApiKind::REGISTRY);
+fn replicas_config(target: &Target, topic: &str) -> Option<&'static str> {
+    let has_registry = target.http_apis.iter().any(|api| api.kind == HttpApiKind::REGISTRY);
     internal_factor_config(topic, has_registry)
 }
 
@@ -73,9 +73,9 @@ pub(super) fn is_internal(topic: &str) -> bool {
 }
 
 fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
-    let cluster = view.cluster;
+    let target = view.target;
     let destinations = &view.destinations().collect::<BTreeSet<_>>() - &cordons::manual(view);
-    let mut ids = &cluster.leaving | &cluster.drained;
+    let mut ids = &target.leaving | &target.drained;
     ids.extend(view.live.brokers.keys());
     let broker = |id: i32| Broker {
         id,
@@ -85,9 +85,9 @@ fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
         }),
         is_down: !view.is_live(id),
         is_cordoned: !destinations.contains(&id),
-        is_leaving: cluster.leaving.contains(&id) && !cluster.drained.contains(&id),
-        is_drained: cluster.drained.contains(&id),
-        is_demoted: cluster.demoted.contains(&id),
+        is_leaving: target.leaving.contains(&id) && !target.drained.contains(&id),
+        is_drained: target.drained.contains(&id),
+        is_demoted: target.demoted.contains(&id),
     };
     ids.into_iter().map(broker).collect()
 }
@@ -96,9 +96,9 @@ fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
 fn topic(view: &MoveView<'_>, partitions: &[kafka::Partition]) -> Vec<Partition> {
     let name = &*partitions[0].topic;
     let specified = view.requirement(name).and_then(|it| it.replicas);
-    let minimum = internal_replicas(view.cluster, name)
+    let minimum = internal_replicas(view.target, name)
         .filter(|factor| *factor <= view.destinations().filter(|id| view.is_live(*id)).count());
-    let maximum = internal_maximum(view.cluster, name);
+    let maximum = internal_maximum(view.target, name);
     let placement =
         placement(view, name).map(|it| (Arc::new(it.brokers().collect::<BTreeSet<_>>()), it));
     // A tenant's prefix restricts moves but causes none.

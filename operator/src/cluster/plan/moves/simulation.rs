@@ -24,7 +24,7 @@ use crate::placement::requirements::Requirements;
 use crate::usage::{BrokerUsage, Usage};
 
 pub(super) struct World {
-    pub cluster: Target,
+    pub target: Target,
     pub state: ClusterState,
     pub requirements: Option<Requirements>,
     pub configs: BTreeMap<String, Configs>,
@@ -37,24 +37,24 @@ pub(super) struct World {
 }
 
 /// Does what `observe::moves` does after its I/O. Returns whether the planner ran.
-pub(crate) fn observe(cluster: &Target, state: &mut ClusterState) -> bool {
+pub(crate) fn observe(target: &Target, state: &mut ClusterState) -> bool {
     state.moves.is_observed = true;
     state.moves.ongoing = state.live.as_ref().unwrap().reassignments.clone();
     Arc::make_mut(&mut state.usage).at = Some(state.observed.at);
-    let view = MoveView::new(cluster, state).unwrap();
+    let view = MoveView::new(target, state).unwrap();
     let planned = outdated(&view).map(|basis| Arc::new(PlanJob::new(&view, basis).run()));
     drop(view);
     let has_planned = planned.is_some();
     state.moves.targets = planned.or(state.moves.targets.take());
-    track(cluster, state);
+    track(target, state);
     has_planned
 }
 
 impl World {
     /// Brokers in three racks, without topics.
     pub(super) fn new(brokers: i32) -> Self {
-        let mut cluster = three_node_cluster();
-        cluster.pools[0].replicas = brokers;
+        let mut target = three_node_cluster();
+        target.pools[0].replicas = brokers;
         let broker = |id| (id, Broker { rack: Some(format!("zone-{}", id % 3)), fenced: false });
         let usage = (0..brokers).map(|id| (id, BrokerUsage::default())).collect();
         let brokers = (0..brokers).map(broker).collect();
@@ -65,7 +65,7 @@ impl World {
         };
         let (configs, plans, requests, copies, crash_at) = Default::default();
         let requirements = Some(Requirements::new());
-        Self { cluster, state, requirements, configs, plans, requests, copies, crash_at }
+        Self { target, state, requirements, configs, plans, requests, copies, crash_at }
     }
 
     /// Adds a topic whose partitions rotate through `brokers`.
@@ -109,8 +109,8 @@ impl World {
     /// Runs one reconciliation. Returns whether it had steps.
     pub(super) fn reconcile(&mut self) -> bool {
         self.state.moves.requirements = self.requirements.clone().map(Arc::new);
-        self.plans += usize::from(observe(&self.cluster, &mut self.state));
-        let steps = schedule(&propose(&self.cluster, &self.state), false).steps;
+        self.plans += usize::from(observe(&self.target, &mut self.state));
+        let steps = schedule(&propose(&self.target, &self.state), false).steps;
         for step in &steps {
             let PlanStep::Kafka(AdminRequest::Move(step)) = step else { panic!("{step:?}") };
             for request in &step.0 {
@@ -144,7 +144,7 @@ impl World {
     pub(super) fn assert_clean(&mut self) {
         assert_eq!(self.state.moves.journal, Journal::default());
         assert!(self.configs.values().all(Configs::is_empty), "{:?}", self.configs);
-        assert_eq!(self.rate(), self.cluster.replication_throttle);
+        assert_eq!(self.rate(), self.target.replication_throttle);
         assert_eq!(self.live().not_led_by_preferred(), []);
     }
 

@@ -59,7 +59,7 @@ pub(crate) fn outdated(view: &MoveView<'_>) -> Option<Basis> {
 }
 
 fn basis(view: &MoveView<'_>) -> Basis {
-    let (cluster, journal) = (view.cluster, &view.moves.journal);
+    let (target, journal) = (view.target, &view.moves.journal);
     let mut assignments = DefaultHasher::new();
     for it in &view.live.partitions {
         (&it.topic, it.index, &it.replicas, it.isr.len()).hash(&mut assignments);
@@ -70,10 +70,10 @@ fn basis(view: &MoveView<'_>) -> Basis {
     for (id, broker) in &view.live.brokers {
         (id, &broker.rack, broker.fenced, view.usage.covers([*id])).hash(&mut goals);
     }
-    cluster.nodes().for_each(|(id, pool)| (id, &pool.name).hash(&mut goals));
-    (&cluster.leaving, &cluster.drained, &cluster.demoted, cordons::manual(view)).hash(&mut goals);
-    (cluster.balancing as u8, view.usage.at.is_some()).hash(&mut goals);
-    cluster.config.hash(&mut goals);
+    target.nodes().for_each(|(id, pool)| (id, &pool.name).hash(&mut goals));
+    (&target.leaving, &target.drained, &target.demoted, cordons::manual(view)).hash(&mut goals);
+    (target.balancing as u8, view.usage.at.is_some()).hash(&mut goals);
+    target.config.hash(&mut goals);
     let sizes = view.usage.brokers.values().map(|it| it.log_bytes);
     Basis {
         at: view.now,
@@ -86,11 +86,11 @@ fn basis(view: &MoveView<'_>) -> Basis {
 
 impl PlanJob {
     pub(crate) fn new(view: &MoveView<'_>, basis: Basis) -> Self {
-        let (cluster, journal) = (view.cluster, &view.moves.journal);
+        let (target, journal) = (view.target, &view.moves.journal);
         let absent: BTreeSet<i32> = view.destinations().filter(|id| !view.is_live(*id)).collect();
         let is_settled = absent.is_empty()
-            && cluster.leaving.is_empty()
-            && cluster.demoted.is_empty()
+            && target.leaving.is_empty()
+            && target.demoted.is_empty()
             && journal.displaced.is_empty()
             && view.moves.ongoing.is_empty()
             && view.usage.covers(view.destinations());
@@ -106,7 +106,7 @@ impl PlanJob {
         Self {
             model: model(view),
             basis,
-            balance: (is_settled && cluster.balancing != BalancingMode::Off).then_some(scope),
+            balance: (is_settled && target.balancing != BalancingMode::Off).then_some(scope),
             scale_in_wait,
             cordoned: cordons::manual(view),
             previous: view.moves.targets.clone(),

@@ -21,14 +21,14 @@ const OFFSETS: &str = "__consumer_offsets";
 
 fn scaled_out(mode: BalancingMode) -> World {
     let mut world = World::new(6).with("t", 60, &[0, 1, 2]);
-    world.cluster.balancing = mode;
+    world.target.balancing = mode;
     world
 }
 
 /// Broker 0 is drained. Brokers 3 and 6 share its rack.
 fn draining(brokers: i32) -> World {
     let mut world = World::new(brokers).with("t", 6, &[0, 1, 2]);
-    world.cluster.drained = [0].into();
+    world.target.drained = [0].into();
     world
 }
 
@@ -41,7 +41,7 @@ fn require(world: &mut World, replicas: Option<usize>, racks: &[&str]) {
 
 fn status(world: &World, before: Option<&KafkaClusterStatus>) -> KafkaClusterStatus {
     let mut status = KafkaClusterStatus::default();
-    fill(&mut status, before, &world.cluster, &world.state);
+    fill(&mut status, before, &world.target, &world.state);
     status
 }
 
@@ -62,7 +62,7 @@ fn restart_before_every_nth_request(step: usize) {
         world.settle();
         assert!(world.counts().iter().all(|it| it.abs_diff(30) <= 1), "{crash_at:?}");
         world.assert_clean();
-        world.cluster.leaving = [3, 4, 5].into();
+        world.target.leaving = [3, 4, 5].into();
         world.settle();
         assert_eq!(world.counts(), [60, 60, 60, 0, 0, 0], "{crash_at:?}");
         assert!(world.copies <= 186, "{} copies, {crash_at:?}", world.copies);
@@ -118,11 +118,11 @@ fn lifted_cordon_counts_as_manual_only_in_a_later_sample() {
         let mut world = draining(4);
         Arc::make_mut(&mut world.state.usage).brokers.get_mut(&0).unwrap().is_cordoned = true;
         world.settle();
-        world.cluster.drained.clear();
+        world.target.drained.clear();
         world.reconcile();
         world.wait(seconds);
         world.reconcile();
-        world.cluster.drained = [3].into();
+        world.target.drained = [3].into();
         world.settle();
         assert_eq!(world.counts(), expected);
     }
@@ -133,7 +133,7 @@ fn reuses_plan_while_idle_and_while_moving() {
     let mut world = scaled_out(BalancingMode::Propose);
     (0..5).for_each(|_| world.settle());
     assert_eq!(world.plans, 1);
-    world.cluster.balancing = BalancingMode::Auto;
+    world.target.balancing = BalancingMode::Auto;
     world.settle();
     assert_eq!(world.plans, 3, "one to start, one to confirm the result");
 }
@@ -141,7 +141,7 @@ fn reuses_plan_while_idle_and_while_moving() {
 #[test]
 fn moves_nothing_until_placements_are_known() {
     let mut world = World { requirements: None, ..draining(6) };
-    world.cluster.balancing = BalancingMode::Auto;
+    world.target.balancing = BalancingMode::Auto;
     assert!(!world.reconcile());
 }
 
@@ -149,14 +149,14 @@ fn moves_nothing_until_placements_are_known() {
 fn tenant_placement_yields_to_scale_in_within_allowed_pools() {
     for key in ["t.a".to_owned(), prefix_key("t.")] {
         let mut world = World::new(3).with("t.a", 1, &[2]);
-        world.cluster.leaving = [2].into();
+        world.target.leaving = [2].into();
         let placement = Some(Placement { pools: Vec::new(), racks: vec!["zone-2".to_owned()] });
         let mut requirement = Requirement { placement, ..Requirement::default() };
         world.requirements = Some([(key.clone(), requirement.clone())].into());
         world.settle();
         let (_, message) = blocked(&world.state).unwrap();
         assert!(message.contains("placement") && message.contains("zone-2"), "{message}");
-        requirement.tenant_pools = vec![world.cluster.pools[0].name.clone()];
+        requirement.tenant_pools = vec![world.target.pools[0].name.clone()];
         world.requirements = Some([(key, requirement)].into());
         world.settle();
         assert_eq!((world.counts()[2], blocked(&world.state)), (0, None));
@@ -167,7 +167,7 @@ fn tenant_placement_yields_to_scale_in_within_allowed_pools() {
 fn infeasible_scale_in_moves_nothing() {
     let mut world =
         World::new(3).with("a", 3, &[2]).with("t", 3, &[0, 1, 2]).with(OFFSETS, 3, &[0, 1, 2]);
-    world.cluster.leaving = [2].into();
+    world.target.leaving = [2].into();
     assert!(!world.reconcile());
     let (reason, message) = blocked(&world.state).unwrap();
     assert_eq!(*reason, Reason::BrokersHoldReplicas);
@@ -180,7 +180,7 @@ fn infeasible_scale_in_moves_nothing() {
 #[test]
 fn scale_in_waits_for_capacity_of_new_brokers() {
     let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
-    world.cluster.leaving = [0].into();
+    world.target.leaving = [0].into();
     let sample = Arc::make_mut(&mut world.state.usage).brokers.remove(&3).unwrap();
     assert!(!world.reconcile());
     assert_eq!(blocked(&world.state), None);
@@ -192,7 +192,7 @@ fn scale_in_waits_for_capacity_of_new_brokers() {
 #[test]
 fn scales_in_cluster_that_is_too_large_to_sample() {
     let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
-    world.cluster.leaving = [0].into();
+    world.target.leaving = [0].into();
     let usage = Arc::make_mut(&mut world.state.usage);
     usage.brokers.remove(&3);
     usage.is_truncated = true;
@@ -202,12 +202,12 @@ fn scales_in_cluster_that_is_too_large_to_sample() {
 
 #[test]
 fn annotations_select_drained_brokers() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         let all = [("0", "false"), ("1", "true"), ("x", "true")];
         let all = all.map(|(id, value)| (format!("{DRAIN}{id}"), value.to_owned()));
         raw.metadata.annotations = Some(all.into());
     });
-    assert_eq!(drained_note(&cluster).unwrap(), "drained brokers get no replicas: 1");
+    assert_eq!(drained_note(&target).unwrap(), "drained brokers get no replicas: 1");
 }
 
 #[test]
@@ -223,8 +223,8 @@ fn drain_moves_the_topics_that_it_can() {
 #[test]
 fn drain_may_give_up_rack_and_ends_with_cordon() {
     let mut world = draining(4);
-    world.cluster.drained = [1].into();
-    let progress = |world: &World| drain_progress(&world.cluster, &world.state);
+    world.target.drained = [1].into();
+    let progress = |world: &World| drain_progress(&world.target, &world.state);
     assert_eq!(progress(&world).unwrap(), "draining brokers 1: 6 partitions are left");
     world.settle();
     assert_eq!(world.counts(), [6, 0, 6, 6]);
@@ -252,7 +252,7 @@ fn unenforced_placement_restricts_moves_but_causes_none() {
     let mut world = World::new(3).with("t", 4, &[0]);
     require(&mut world, None, &["zone-2"]);
     assert!(!world.reconcile());
-    world.cluster.drained = [0].into();
+    world.target.drained = [0].into();
     world.settle();
     assert_eq!(world.counts(), [0, 0, 4]);
 }
@@ -265,10 +265,10 @@ fn internal_topics_follow_broker_count_unless_configured() {
     world.live().brokers.get_mut(&2).unwrap().fenced = false;
     world.settle();
     assert_eq!(world.counts(), [2, 2, 2]);
-    world.cluster.leaving = [1, 2].into();
-    world.cluster.config.insert(OFFSETS_REPLICAS.to_owned(), "3".to_owned());
+    world.target.leaving = [1, 2].into();
+    world.target.config.insert(OFFSETS_REPLICAS.to_owned(), "3".to_owned());
     assert!(!world.reconcile());
-    world.cluster.config.clear();
+    world.target.config.clear();
     world.settle();
     assert_eq!(world.counts(), [2, 0, 0]);
 }
@@ -276,7 +276,7 @@ fn internal_topics_follow_broker_count_unless_configured() {
 #[test]
 fn redirects_moves_from_lost_or_leaving_destination() {
     let losses: [fn(&mut World); 2] = [
-        |world| world.cluster.leaving = [6].into(),
+        |world| world.target.leaving = [6].into(),
         |world| {
             world.live().brokers.get_mut(&6).unwrap().fenced = true;
             assert!(!world.reconcile(), "the broker may be restarting");
@@ -299,12 +299,12 @@ fn redirects_moves_from_lost_or_leaving_destination() {
 fn revert_keeps_new_replicas_in_place_of_lost_ones() {
     for (isr, expected) in [(vec![0, 1, 2, 3, 4], [0, 1, 2]), (vec![2, 3, 4], [2, 3, 4])] {
         let mut world = World::new(6).with("t", 1, &[0, 1, 2]);
-        world.cluster.leaving = [0, 1, 2].into();
+        world.target.leaving = [0, 1, 2].into();
         world.reconcile();
         world.live().partitions[0].isr = isr;
         world.live().brokers.remove(&5);
-        observe(&world.cluster, &mut world.state);
-        let steps = upkeep::steps(&MoveView::new(&world.cluster, &world.state).unwrap());
+        observe(&world.target, &mut world.state);
+        let steps = upkeep::steps(&MoveView::new(&world.target, &world.state).unwrap());
         let MoveRequest::Revert(moves) = &steps[0].0[0] else { panic!("{steps:?}") };
         let mut replicas = moves[0].from.clone();
         replicas.sort_unstable();
@@ -356,11 +356,11 @@ fn throttle_follows_latency_within_cap() {
     assert_eq!(sample(&mut world, 50), raised, "resumes from the configured rate");
     let lowered = sample(&mut world, 50);
     assert!(first < raised && lowered < raised, "{first}, {raised}, {lowered}");
-    world.cluster.replication_throttle = Some(5_000);
+    world.target.replication_throttle = Some(5_000);
     assert_eq!(sample(&mut world, 10), 5_000);
     world.settle();
     world.assert_clean();
-    world.cluster.replication_throttle = None;
+    world.target.replication_throttle = None;
     world.settle();
     world.assert_clean();
 }
@@ -382,16 +382,16 @@ fn throttle_does_not_rise_while_destination_is_down() {
 fn evacuates_leaders_and_restores_them_after_uncordon() {
     for crash_at in 0..10 {
         let mut world = World::new(3).with("t", 6, &[0, 1, 2]);
-        (world.cluster.balancing, world.crash_at) = (BalancingMode::Off, Some(crash_at));
+        (world.target.balancing, world.crash_at) = (BalancingMode::Off, Some(crash_at));
         let leaders = |world: &mut World| -> Vec<i32> {
             world.live().partitions.iter().filter_map(|it| it.leader).collect()
         };
         let before = leaders(&mut world);
         world.live().partitions[0].leader = Some(1);
-        world.cluster.demoted = [1].into();
+        world.target.demoted = [1].into();
         world.settle();
         assert!(!leaders(&mut world).contains(&1));
-        world.cluster.demoted.clear();
+        world.target.demoted.clear();
         world.settle();
         assert_eq!((leaders(&mut world), world.copies), (before, 0));
         world.assert_clean();
@@ -401,7 +401,7 @@ fn evacuates_leaders_and_restores_them_after_uncordon() {
 #[test]
 fn reports_progress_and_stays_ready() {
     let mut world = draining(4);
-    world.cluster.replication_throttle = Some(2_000);
+    world.target.replication_throttle = Some(2_000);
     let sizes = [(0, 50_000), (3, 10_000)];
     let usage = Arc::make_mut(&mut world.state.usage).topics.entry("t".to_owned()).or_default();
     usage.replicas =

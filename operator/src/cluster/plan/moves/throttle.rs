@@ -59,7 +59,7 @@ pub(crate) fn rate(view: &MoveView<'_>) -> u64 {
 
 /// `replicationThrottle`, which is also the rate while the operator moves nothing.
 pub(super) fn cap(view: &MoveView<'_>) -> Option<u64> {
-    view.cluster.replication_throttle.map(i64::unsigned_abs)
+    view.target.replication_throttle.map(i64::unsigned_abs)
 }
 
 /// The p99 produce latency of the slowest broker.

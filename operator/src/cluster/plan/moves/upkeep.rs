@@ -51,7 +51,7 @@ fn finish(view: &MoveView<'_>) -> Vec<MoveRequest> {
 
 fn is_rebalance_over(view: &MoveView<'_>) -> bool {
     let is_planned = view.moves.targets.as_ref().is_some_and(|it| it.balance.is_some());
-    view.cluster.balancing != BalancingMode::Auto
+    view.target.balancing != BalancingMode::Auto
         || is_planned && view.moves.journal.moves.is_empty() && view.pending_balance().is_empty()
 }
 
@@ -66,7 +66,7 @@ fn revert(view: &MoveView<'_>) -> Option<MoveRequest> {
         let factor = view.requirement(&it.topic).and_then(|it| it.replicas);
         let placement = factor.and_then(|_| model::placement(view, &it.topic));
         let is_excluded = |id: i32| placement.as_ref().is_some_and(|it| it.excludes(id));
-        it.adding().any(|id| is_gone(id) || view.cluster.is_cordoned(id) || is_excluded(id))
+        it.adding().any(|id| is_gone(id) || view.target.is_cordoned(id) || is_excluded(id))
             || it.cause == Cause::Topic && factor.is_some_and(|factor| factor < it.to.len())
     };
     let reverted = |it: &MoveRecord| MoveRecord { from: fallback(view, it), ..it.clone() };

@@ -20,7 +20,7 @@ const TRAFFIC_SKEW_MIN: SignedDuration = SignedDuration::from_mins(10);
 
 /// The inputs of the executor's decisions.
 pub(crate) struct MoveView<'a> {
-    pub cluster: &'a Target,
+    pub target: &'a Target,
     pub live: &'a KafkaState,
     pub usage: &'a Usage,
     pub moves: &'a MoveState,
@@ -30,9 +30,9 @@ pub(crate) struct MoveView<'a> {
 
 impl<'a> MoveView<'a> {
     /// Returns `None` if the moves could not be observed.
-    pub(crate) fn new(cluster: &'a Target, state: &'a ClusterState) -> Option<Self> {
+    pub(crate) fn new(target: &'a Target, state: &'a ClusterState) -> Option<Self> {
         Some(Self {
-            cluster,
+            target,
             live: state.live.as_ref().filter(|_| state.moves.is_observed)?,
             usage: &state.usage,
             moves: &state.moves,
@@ -56,8 +56,8 @@ impl<'a> MoveView<'a> {
 
     /// The brokers of the spec that may receive replicas, whether or not they are running.
     pub(super) fn destinations(&self) -> impl Iterator<Item = i32> {
-        let brokers = self.cluster.nodes().filter(|(_, pool)| pool.broker).map(|(id, _)| id);
-        brokers.filter(|id| !self.cluster.is_cordoned(*id))
+        let brokers = self.target.nodes().filter(|(_, pool)| pool.broker).map(|(id, _)| id);
+        brokers.filter(|id| !self.target.is_cordoned(*id))
     }
 
     /// The planned moves of one kind that have not started.
@@ -77,7 +77,7 @@ impl<'a> MoveView<'a> {
         let skewed_since = self.moves.targets.as_ref().and_then(|it| it.traffic_skewed_since);
         let is_burst =
             skewed_since.is_some_and(|at| self.now.duration_since(at) < TRAFFIC_SKEW_MIN);
-        if self.cluster.balancing != BalancingMode::Auto || is_burst {
+        if self.target.balancing != BalancingMode::Auto || is_burst {
             return Vec::new();
         }
         self.pending(|it| it.balance.as_deref().unwrap_or_default())

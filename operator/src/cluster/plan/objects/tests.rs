@@ -16,9 +16,9 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::Rendered;
 
-fn steps(cluster: &Target, observed: &Observed) -> Vec<KubeAction> {
+fn steps(target: &Target, observed: &Observed) -> Vec<KubeAction> {
     let state = ClusterState { observed: observed.clone(), ..ClusterState::default() };
-    let steps = steps_for(cluster, &state);
+    let steps = steps_for(target, &state);
     let in_kubernetes = |step| match step {
         PlanStep::Kubernetes(action) => action,
         PlanStep::Kafka(request) => panic!("unexpected Kafka request {request:?}"),
@@ -36,16 +36,16 @@ fn applied(actions: &[KubeAction]) -> Vec<String> {
 
 #[test]
 fn creates_all_objects_with_stateful_set_last() {
-    let cluster = cluster(|_| {});
-    let titles = applied(&steps(&cluster, &Observed::default()));
+    let target = cluster(|_| {});
+    let titles = applied(&steps(&target, &Observed::default()));
     assert_eq!(titles.len(), 7);
     assert_eq!(titles.last().unwrap(), "StatefulSet events-brokers");
 }
 
 #[test]
 fn creates_pools_in_name_order() {
-    let cluster = dedicated_controller_cluster();
-    let actions = changes(&cluster, &build(&cluster), &Observed::default()).unwrap();
+    let target = dedicated_controller_cluster();
+    let actions = changes(&target, &build(&target), &Observed::default()).unwrap();
     let titles = applied(&actions);
     let pool_objects = [
         "ConfigMap events-brokers",
@@ -58,9 +58,9 @@ fn creates_pools_in_name_order() {
 
 #[test]
 fn new_stateful_set_waits_for_deletion_of_leftovers() {
-    let cluster = cluster(|_| {});
+    let target = cluster(|_| {});
     let creates = |observed: &Observed| {
-        applied(&steps(&cluster, observed)).contains(&"StatefulSet events-brokers".to_owned())
+        applied(&steps(&target, observed)).contains(&"StatefulSet events-brokers".to_owned())
     };
     for left in ["events-brokers-0", "data-events-brokers-0"] {
         let mut observed = Observed::default();
@@ -74,70 +74,70 @@ fn new_stateful_set_waits_for_deletion_of_leftovers() {
 
 #[test]
 fn converged_cluster_needs_no_steps() {
-    let cluster = cluster(|_| {});
-    assert_eq!(steps(&cluster, &running(&cluster)), []);
-    let cluster = dedicated_controller_cluster();
-    assert_eq!(steps(&cluster, &running(&cluster)), []);
+    let target = cluster(|_| {});
+    assert_eq!(steps(&target, &running(&target)), []);
+    let target = dedicated_controller_cluster();
+    assert_eq!(steps(&target, &running(&target)), []);
 }
 
 #[test]
 fn sets_rack_once_pod_is_scheduled() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let name = "events-brokers-0".to_owned();
     let pod = observed.pods.get_mut(&name).unwrap();
     pod.spec.as_mut().unwrap().node_name = Some("node-1".to_owned());
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
     observed.racks.insert("node-1".to_owned(), Some("zone-a".to_owned()));
     let set_rack = |rack: &str| {
         let rack = rack.to_owned();
         KubeAction::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
     };
-    assert_eq!(steps(&cluster, &observed), [set_rack("zone-a")]);
+    assert_eq!(steps(&target, &observed), [set_rack("zone-a")]);
     // Without permission to read Nodes, fall back to the pod's topology label.
     observed.racks.insert("node-1".to_owned(), None);
-    assert_eq!(steps(&cluster, &observed), [set_rack("")]);
+    assert_eq!(steps(&target, &observed), [set_rack("")]);
     let labels = observed.pods.get_mut(&name).unwrap().metadata.labels.as_mut().unwrap();
     labels.insert("topology.kubernetes.io/zone".to_owned(), "zone-b".to_owned());
-    assert_eq!(steps(&cluster, &observed), [set_rack("zone-b")]);
+    assert_eq!(steps(&target, &observed), [set_rack("zone-b")]);
     let pod = observed.pods.get_mut(&name).unwrap();
     pod.annotations_mut().insert(RACK.to_owned(), "zone-b".to_owned());
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
 }
 
 #[test]
 fn reapplies_drifted_object() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let key = ("Service".to_owned(), "events-bootstrap".to_owned());
     observed.objects.get_mut(&key).unwrap()["spec"]["ports"][0]["port"] = json!(1);
-    assert_eq!(applied(&steps(&cluster, &observed)), ["Service events-bootstrap"]);
+    assert_eq!(applied(&steps(&target, &observed)), ["Service events-bootstrap"]);
 }
 
 #[test]
 fn ignores_drift_caused_by_admission() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
     let container = "/spec/template/spec/containers/0/image";
     *observed.objects.get_mut(&key).unwrap().pointer_mut(container).unwrap() = json!("mirror/b");
-    assert_eq!(applied(&steps(&cluster, &observed)), ["StatefulSet events-brokers"]);
+    assert_eq!(applied(&steps(&target, &observed)), ["StatefulSet events-brokers"]);
     observed.converged.insert(key);
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
 }
 
 #[test]
 fn omitted_empty_strings_are_not_drift() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         let toleration = serde_json::from_value(json!({"key": "kafka", "value": ""})).unwrap();
         raw.spec.node_pools[0].template.get_or_insert_default().tolerations = vec![toleration];
     });
-    let mut observed = running(&cluster);
+    let mut observed = running(&target);
     let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
     let set = observed.objects.get_mut(&key).unwrap();
     let toleration = set.pointer_mut("/spec/template/spec/tolerations/0").unwrap();
     toleration.as_object_mut().unwrap().remove("value").unwrap();
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
 }
 
 #[test]
@@ -155,15 +155,15 @@ fn empty_template_fields_are_not_drift() {
         },
         "topologySpreadConstraints": [],
     });
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         raw.spec.node_pools[0].template = Some(serde_json::from_value(template).unwrap());
     });
     for nothing in [None, Some(serde_json::Value::Null)] {
-        let mut observed = running(&cluster);
+        let mut observed = running(&target);
         let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
         let template = &mut observed.objects.get_mut(&key).unwrap()["spec"]["template"]["spec"];
         store(template, nothing.as_ref());
-        assert_eq!(steps(&cluster, &observed), []);
+        assert_eq!(steps(&target, &observed), []);
     }
 }
 
@@ -204,8 +204,8 @@ fn detects_removed_field() {
 
 #[test]
 fn restarts_outdated_pod_once() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
     let restart = KubeAction::Restart {
         pod: "events-brokers-0".to_owned(),
@@ -213,12 +213,12 @@ fn restarts_outdated_pod_once() {
         why: "its configuration changed",
         exposed: 0,
     };
-    assert_eq!(steps(&cluster, &observed), [restart]);
+    assert_eq!(steps(&target, &observed), [restart]);
     let mut leaving = pod("events-brokers-0", "older");
     leaving.metadata.deletion_timestamp =
         Some(serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap());
     observed.pods.insert("events-brokers-0".to_owned(), leaving);
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
 }
 
 #[test]
@@ -245,8 +245,8 @@ fn restart_reason_names_tls_migration() {
 
 #[test]
 fn restart_reason_names_operator_upgrade() {
-    let reason = |cluster: &Target, image: &str| {
-        let mut observed = running(cluster);
+    let reason = |target: &Target, image: &str| {
+        let mut observed = running(target);
         let defaults = "barnabas/broker:test barnabas/broker:older".to_owned();
         let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
         set.annotations_mut().insert(image::DEFAULTS.to_owned(), defaults);
@@ -255,7 +255,7 @@ fn restart_reason_names_operator_upgrade() {
         old.metadata.annotations = set.template.metadata.unwrap().annotations;
         old.spec.as_mut().unwrap().containers[0].image = Some(image.to_owned());
         observed.pods.insert("events-brokers-0".to_owned(), old);
-        match steps(cluster, &observed).as_slice() {
+        match steps(target, &observed).as_slice() {
             [KubeAction::Restart { why, .. }] => *why,
             other => panic!("{other:?}"),
         }
@@ -272,8 +272,8 @@ fn restart_reason_names_operator_upgrade() {
 
 #[test]
 fn restart_reason_names_rollout_restart() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
     let template = set.spec.as_mut().unwrap().template.metadata.as_mut().unwrap();
     let annotations = template.annotations.as_mut().unwrap();
@@ -284,40 +284,40 @@ fn restart_reason_names_rollout_restart() {
     let containers = &mut old.spec.as_mut().unwrap().containers;
     containers.insert(0, serde_json::from_value(json!({"name": "proxy", "image": "p"})).unwrap());
     observed.pods.insert("events-brokers-0".to_owned(), old);
-    let steps = steps(&cluster, &observed);
+    let steps = steps(&target, &observed);
     let [KubeAction::Restart { why, .. }] = steps.as_slice() else { panic!("{steps:?}") };
     assert_eq!(*why, "kubectl rollout restart was run");
 }
 
 #[test]
 fn recreated_stateful_set_keeps_restarted_at_annotation() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let name = "events-brokers".to_owned();
     observed.stateful_sets.remove(&name);
     observed.objects.remove(&("StatefulSet".to_owned(), name.clone()));
-    assert!(matches!(steps(&cluster, &observed).as_slice(), [KubeAction::Apply(_)]));
+    assert!(matches!(steps(&target, &observed).as_slice(), [KubeAction::Apply(_)]));
     let pod = observed.pods.get_mut("events-brokers-0").unwrap();
     let at = "2026-11-21T12:00:00Z".to_owned();
     pod.metadata.annotations = Some([(RESTARTED.to_owned(), at.clone())].into());
-    let steps = steps(&cluster, &observed);
+    let steps = steps(&target, &observed);
     let [KubeAction::Apply(_), kept] = steps.as_slice() else { panic!("{steps:?}") };
     assert_eq!(kept, &KubeAction::KeepRestarted { name, at });
 }
 
 #[test]
 fn defers_restart_until_stateful_set_is_observed() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
     let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
     set.metadata.generation = Some(2);
-    assert_eq!(steps(&cluster, &observed), []);
+    assert_eq!(steps(&target, &observed), []);
 }
 
-/// The action that replaces the StatefulSet of `cluster`.
-fn replaced(cluster: &Target) -> KubeAction {
-    let mut desired = build(cluster).into_iter();
+/// The action that replaces the StatefulSet of `target`.
+fn replaced(target: &Target) -> KubeAction {
+    let mut desired = build(target).into_iter();
     let successor = desired.find(|object| object.api.kind == "StatefulSet").unwrap();
     KubeAction::Replace { name: "events-brokers".to_owned(), uid: "set".to_owned(), successor }
 }
@@ -341,9 +341,9 @@ fn larger_size_expands_pvc_and_replaces_stateful_set() {
 
 #[test]
 fn replaces_stateful_set_only_for_changed_claim_template() {
-    let cluster = cluster(|_| {});
+    let target = cluster(|_| {});
     let with_size = |size: &str| {
-        let mut observed = running(&cluster);
+        let mut observed = running(&target);
         let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
         let claims = set.spec.as_mut().unwrap().volume_claim_templates.as_mut().unwrap();
         let spec = claims[0].spec.as_mut().unwrap();
@@ -351,27 +351,27 @@ fn replaces_stateful_set_only_for_changed_claim_template() {
         requests.insert("storage".to_owned(), Quantity(size.to_owned()));
         observed
     };
-    assert_eq!(steps(&cluster, &with_size("1100u")), [], "spec is already applied");
+    assert_eq!(steps(&target, &with_size("1100u")), [], "spec is already applied");
     let mut older = with_size("1Gi");
     let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
     let set = older.objects.get_mut(&key).unwrap();
     set["metadata"]["annotations"]["kafka.barnabas.dev/applied"] = json!("older");
-    assert_eq!(applied(&steps(&cluster, &older)), ["StatefulSet events-brokers"]);
+    assert_eq!(applied(&steps(&target, &older)), ["StatefulSet events-brokers"]);
     let set = older.stateful_sets.get_mut("events-brokers").unwrap();
     let claims = set.spec.as_mut().unwrap().volume_claim_templates.as_mut().unwrap();
     claims[0].metadata.labels.as_mut().unwrap().insert("older".to_owned(), "yes".to_owned());
-    assert_eq!(steps(&cluster, &older), [replaced(&cluster)]);
+    assert_eq!(steps(&target, &older), [replaced(&target)]);
 }
 
 #[test]
 fn foreign_object_is_a_conflict() {
-    let cluster = cluster(|_| {});
-    let mut observed = running(&cluster);
+    let target = cluster(|_| {});
+    let mut observed = running(&target);
     let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
     let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
     owner["uid"] = json!("another");
-    let desired: Vec<Rendered> = build(&cluster);
-    let conflict = changes(&cluster, &desired, &observed);
+    let desired: Vec<Rendered> = build(&target);
+    let conflict = changes(&target, &desired, &observed);
     let (object, owner) = ("ConfigMap events-brokers", "belongs to KafkaCluster events");
     let foreign = Conflict::Foreign { object: object.to_owned(), owner: owner.to_owned() };
     assert_eq!(conflict, Err(foreign));
@@ -394,9 +394,9 @@ fn unmanaged_mode_deletes_own_network_policy() {
 
 #[test]
 fn missing_objects_are_create_only() {
-    let cluster = cluster(|_| {});
+    let target = cluster(|_| {});
     let is_new = |observed: &Observed| -> Vec<bool> {
-        let steps = steps(&cluster, observed);
+        let steps = steps(&target, observed);
         let applied = steps.iter().filter_map(|action| match action {
             KubeAction::Apply(object) => Some(object.is_new()),
             _ => None,
@@ -404,7 +404,7 @@ fn missing_objects_are_create_only() {
         applied.collect()
     };
     assert_eq!(is_new(&Observed::default()), [true; 7]);
-    let mut observed = running(&cluster);
+    let mut observed = running(&target);
     for object in observed.objects.values_mut() {
         object["metadata"]["annotations"] = json!({});
     }
@@ -426,8 +426,8 @@ fn adopts_objects_restored_from_backup() {
 
 #[test]
 fn restarts_broken_node_while_another_pool_is_blocked() {
-    let cluster = dedicated_controller_cluster();
-    let mut observed = running(&cluster);
+    let target = dedicated_controller_cluster();
+    let mut observed = running(&target);
     let broken = |name: &str| {
         let mut pod = pod(name, "older");
         pod.status = serde_json::from_value(json!({"containerStatuses": [{
@@ -442,7 +442,7 @@ fn restarts_broken_node_while_another_pool_is_blocked() {
             KubeAction::Restart { pod, .. } => Some(pod),
             _ => None,
         };
-        steps(&cluster, observed).into_iter().filter_map(restarted).collect()
+        steps(&target, observed).into_iter().filter_map(restarted).collect()
     };
     // Kubernetes rejects the controllers' StatefulSet.
     observed.stateful_sets.remove("events-control");
@@ -470,8 +470,8 @@ fn deletes_services_of_removed_listener() {
     let name = "events-0-partners".to_owned();
     let service = observed.objects.get_mut(&("Service".to_owned(), name.clone())).unwrap();
     service["metadata"]["uid"] = json!("one");
-    let drops = |cluster: &Target| {
-        steps(cluster, &observed).iter().any(|step| match step {
+    let drops = |target: &Target| {
+        steps(target, &observed).iter().any(|step| match step {
             KubeAction::DeleteExternalObject { api, name: gone, .. } => {
                 api.kind == "Service" && *gone == name
             }
@@ -507,17 +507,17 @@ fn deletes_routes_before_their_service() {
 
 #[test]
 fn preserves_load_balancer_annotations() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         let listener = json!({
             "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
             "type": "loadBalancer",
         });
         raw.spec.listeners.push(serde_json::from_value(listener).unwrap());
     });
-    let mut observed = running(&cluster);
+    let mut observed = running(&target);
     let name = ("Service".to_owned(), "events-0-partners".to_owned());
     let service = observed.objects.get_mut(&name).unwrap();
     service["metadata"]["annotations"]["example.com/internal"] = json!("true");
-    let steps = steps(&cluster, &observed);
+    let steps = steps(&target, &observed);
     assert!(!steps.iter().any(|step| matches!(step, KubeAction::Apply(_))), "{steps:?}");
 }

@@ -15,12 +15,12 @@ fn combined(replicas: usize) -> String {
 fn scales_between_any_two_sizes() {
     for (from, to) in (1..=6).flat_map(|from| (1..=6).map(move |to| (from, to))) {
         let mut model = Model::new(&combined(from));
-        let target = model.edit(&combined(to));
-        assert!(target.waits.is_empty(), "{from} to {to}: {:?}", target.waits);
+        let desired = model.edit(&combined(to));
+        assert!(desired.waits.is_empty(), "{from} to {to}: {:?}", desired.waits);
         let counts = (model.observed.pods.len(), model.live.brokers.len(), model.voters().len());
         assert_eq!(counts, (to, to, quorum_size(to)), "{from} to {to}");
         assert_eq!(model.observed.claims.len(), from.max(to));
-        assert!(target.cluster.budget.is_open, "{from} to {to}");
+        assert!(desired.target.budget.is_open, "{from} to {to}");
         // Below three brokers, the default replication factors change.
         if from.min(to) >= 3 {
             let demoted = usize::from((from, to) == (5, 4));
@@ -70,7 +70,7 @@ fn replaces_single_node_without_changing_defaults() {
 fn deletes_claims_only_of_emptied_brokers() {
     let mut model = Model::new("[{name: a, replicas: 3, storage: {deleteClaim: true}}]");
     model.moves_replicas = false;
-    assert_eq!(model.edit(REPLACEMENT).cluster.leaving, [0, 1, 2].into());
+    assert_eq!(model.edit(REPLACEMENT).target.leaving, [0, 1, 2].into());
     assert_eq!((model.voters(), model.observed.claims.len()), (vec![0, 1, 2], 6));
     model.moves_replicas = true;
     model.settle();
@@ -81,9 +81,9 @@ fn deletes_claims_only_of_emptied_brokers() {
 fn moves_nothing_until_replacements_have_joined() {
     let mut model = Model::new(&combined(3));
     model.absent = [102].into();
-    let target = model.edit(REPLACEMENT);
-    assert_eq!(target.waits, ["the scale-down is waiting for new node 102 to join"]);
-    assert!(target.cluster.leaving.is_empty());
+    let desired = model.edit(REPLACEMENT);
+    assert_eq!(desired.waits, ["the scale-down is waiting for new node 102 to join"]);
+    assert!(desired.target.leaving.is_empty());
     model.edit(&combined(3));
     assert_eq!((model.observed.pods.len(), model.quorum_sizes.len()), (3, 0));
 }
@@ -91,9 +91,9 @@ fn moves_nothing_until_replacements_have_joined() {
 #[test]
 fn stalls_if_replacement_needs_ids_of_old_pool() {
     let mut model = Model::new(&combined(3));
-    let target = model.edit("[{name: b, replicas: 3}]");
-    assert_eq!(target.blocked.unwrap().0, Reason::ScaleDownImpossible);
-    assert!(target.cluster.leaving.is_empty());
+    let desired = model.edit("[{name: b, replicas: 3}]");
+    assert_eq!(desired.blocked.unwrap().0, Reason::ScaleDownImpossible);
+    assert!(desired.target.leaving.is_empty());
     assert_eq!(model.voters(), [0, 1, 2]);
 }
 

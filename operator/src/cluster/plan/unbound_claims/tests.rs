@@ -27,8 +27,8 @@ fn claim(name: &str, phase: &str, class: Option<&str>) -> PersistentVolumeClaim 
 }
 
 /// The state after applying a spec, with the given PVC and its pending pod.
-fn waiting(cluster: &Target, claim: PersistentVolumeClaim, set_created: &str) -> Observed {
-    let mut observed = running(cluster);
+fn waiting(target: &Target, claim: PersistentVolumeClaim, set_created: &str) -> Observed {
+    let mut observed = running(target);
     let name = claim.name_any();
     let pod = observed.pods.get_mut("events-brokers-0").unwrap();
     pod.status = None;
@@ -41,8 +41,8 @@ fn waiting(cluster: &Target, claim: PersistentVolumeClaim, set_created: &str) ->
 }
 
 /// The claims that are deleted.
-fn dropped(cluster: &Target, observed: &Observed) -> Vec<KubeAction> {
-    let steps = changes(cluster, &build(cluster), observed).unwrap();
+fn dropped(target: &Target, observed: &Observed) -> Vec<KubeAction> {
+    let steps = changes(target, &build(target), observed).unwrap();
     steps.into_iter().filter(|step| matches!(step, KubeAction::DropClaim { .. })).collect()
 }
 
@@ -98,10 +98,10 @@ fn storage_class_change_replaces_stateful_set_first() {
 
 #[test]
 fn deletes_removed_pool_without_volumes() {
-    let cluster = three_node_cluster();
-    let mut observed = running(&cluster);
+    let target = three_node_cluster();
+    let mut observed = running(&target);
     observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
-    assert_eq!(abandoned(&cluster, &observed), Ok((Vec::new(), None)));
+    assert_eq!(abandoned(&target, &observed), Ok((Vec::new(), None)));
     observed.sets.insert("two".to_owned(), "events-more".to_owned());
     observed
         .claims
@@ -109,7 +109,7 @@ fn deletes_removed_pool_without_volumes() {
     // A PVC of another pool with the same name prefix.
     let other = "data-events-more-disks-9";
     observed.claims.insert(other.to_owned(), claim(other, "Bound", None));
-    let (steps, stays) = abandoned(&cluster, &observed).unwrap();
+    let (steps, stays) = abandoned(&target, &observed).unwrap();
     let [KubeAction::DropPool { name, uid }, KubeAction::DropClaim { name: claim_name, .. }] =
         steps.as_slice()
     else {
@@ -120,7 +120,7 @@ fn deletes_removed_pool_without_volumes() {
     observed
         .claims
         .insert("data-events-more-9".to_owned(), claim("data-events-more-9", "Bound", None));
-    let (steps, stays) = abandoned(&cluster, &observed).unwrap();
+    let (steps, stays) = abandoned(&target, &observed).unwrap();
     assert_eq!((steps, stays.unwrap().reason()), (Vec::new(), Reason::PoolHasDisks));
 }
 

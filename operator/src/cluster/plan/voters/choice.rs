@@ -26,24 +26,24 @@ struct Candidate<'a> {
     rejoins: bool,
 }
 
-/// Returns the desired voters. While `cluster` retains a surplus voter, the quorum stays as it is.
+/// Returns the desired voters. While `target` retains a surplus voter, the quorum stays as it is.
 pub(super) fn choose(
-    cluster: &Target,
+    target: &Target,
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> BTreeSet<i32> {
-    let is_surplus = |it: &Candidate<'_>| cluster.scaling.surplus.contains(&it.id);
-    let controllers = cluster.nodes().filter(|(_, pool)| pool.controller);
+    let is_surplus = |it: &Candidate<'_>| target.scaling.surplus.contains(&it.id);
+    let controllers = target.nodes().filter(|(_, pool)| pool.controller);
     let mut candidates: Vec<_> =
-        controllers.map(|(id, pool)| candidate(id, pool, cluster, observed, live)).collect();
+        controllers.map(|(id, pool)| candidate(id, pool, target, observed, live)).collect();
     let is_frozen = candidates.iter().any(|it| is_surplus(it) && it.is_voter);
-    if cluster.quorum_formed && !is_frozen {
+    if target.quorum_formed && !is_frozen {
         candidates.retain(|it| !is_surplus(it));
     }
     let may_spread = !is_frozen && candidates.iter().all(|it| it.is_healthy || !it.is_voter);
     let leader = live.and_then(|live| live.quorum.leader);
     let mut chosen: Vec<&Candidate<'_>> = Vec::new();
-    for _ in 0..size(cluster, &candidates, is_frozen) {
+    for _ in 0..size(target, &candidates, is_frozen) {
         let rank = |it: &&Candidate<'_>| {
             let in_rack = chosen.iter().filter(|other| it.rack.is_some() && other.rack == it.rack);
             let keeps_vote = it.is_voter && (it.rejoins || !may_spread);
@@ -57,11 +57,11 @@ pub(super) fn choose(
     chosen.iter().map(|it| it.id).collect()
 }
 
-fn size(cluster: &Target, candidates: &[Candidate<'_>], is_frozen: bool) -> usize {
-    let desired = cluster.scaling.quorum_size;
+fn size(target: &Target, candidates: &[Candidate<'_>], is_frozen: bool) -> usize {
+    let desired = target.scaling.quorum_size;
     let current = candidates.iter().filter(|it| it.is_voter).count();
     match is_frozen {
-        _ if !cluster.quorum_formed => quorum_size(candidates.len()),
+        _ if !target.quorum_formed => quorum_size(candidates.len()),
         true if current % 2 == 1 => current,
         true if current > desired => current - 1,
         true => current + 1,
@@ -73,19 +73,19 @@ fn size(cluster: &Target, candidates: &[Candidate<'_>], is_frozen: bool) -> usiz
 fn candidate<'a>(
     id: i32,
     pool: &'a Pool,
-    cluster: &Target,
+    target: &Target,
     observed: &'a Observed,
     live: Option<&'a KafkaState>,
 ) -> Candidate<'a> {
     let pod = observed.pods.get(&pool.pod(id));
-    let is_voter = if cluster.known_voters.is_empty() {
+    let is_voter = if target.known_voters.is_empty() {
         let claim = observed.claims.get(&pool.claim(id));
         claim.is_some_and(|claim| claim.annotations().contains_key(VOTES_IN))
     } else {
-        cluster.known_voters.contains(&id)
+        target.known_voters.contains(&id)
     };
     let registered = || live?.brokers.get(&id)?.rack.as_ref();
-    let labelled = || pod?.labels().get(&cluster.topology_key);
+    let labelled = || pod?.labels().get(&target.topology_key);
     Candidate {
         id,
         pool,

@@ -21,7 +21,7 @@ use crate::reason::Reason;
 
 /// Controllers from id 0 on, and a broker with id 10.
 fn with_controllers(controllers: i32) -> Target {
-    let mut cluster = cluster(|raw| {
+    let mut target = cluster(|raw| {
         let pools = &mut raw.spec.node_pools;
         pools.push(pools[0].clone());
         (pools[0].name, pools[0].replicas) = ("control".to_owned(), controllers);
@@ -29,8 +29,8 @@ fn with_controllers(controllers: i32) -> Target {
         pools[1].first_node_id = 10;
         pools[1].roles = vec![Role::Broker];
     });
-    cluster.quorum_formed = true;
-    cluster
+    target.quorum_formed = true;
+    target
 }
 
 /// A quorum of these controllers, of which some are behind.
@@ -73,13 +73,13 @@ fn removes_voters_sequentially_with_leader_last() {
 fn reports_changing_voters_between_removals() {
     let observed = running(&with_controllers(5));
     let reason = |known: &[i32], live: Option<&KafkaState>| {
-        let mut cluster = with_controllers(3);
-        cluster.known_voters = known.iter().copied().collect();
-        hold(&mut cluster, &observed, live);
-        let nodes = nodes(&cluster, &observed);
+        let mut target = with_controllers(3);
+        target.known_voters = known.iter().copied().collect();
+        hold(&mut target, &observed, live);
+        let nodes = nodes(&target, &observed);
         let seen = StatusInputs { observed: &observed, nodes: &nodes, live };
-        let steps = [PlanStep::Kubernetes(KubeAction::Apply(build(&cluster).remove(0)))];
-        health(&cluster, &seen, &steps, &RollAction::Done).reconciling
+        let steps = [PlanStep::Kubernetes(KubeAction::Apply(build(&target).remove(0)))];
+        health(&target, &seen, &steps, &RollAction::Done).reconciling
     };
     let (four, three) = ([0, 1, 2, 3], [0, 1, 2]);
     assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some(Reason::ChangingVoters));
@@ -227,9 +227,9 @@ fn removes_voter_without_node() {
 #[test]
 fn pins_initial_voters_until_quorum_forms() {
     let first = |controllers: i32| {
-        let mut cluster = with_controllers(controllers);
-        cluster.quorum_formed = false;
-        cluster
+        let mut target = with_controllers(controllers);
+        target.quorum_formed = false;
+        target
     };
     for (configured, desired) in [(1, 3), (3, 1), (3, 5)] {
         let mut held = first(desired);

@@ -28,8 +28,8 @@ pub(crate) fn with_console(console: &str) -> Target {
 #[test]
 fn renders_configs() {
     let config = |console: &str| {
-        let cluster = with_console(console);
-        text(&cluster, &cluster.pools[0])
+        let target = with_console(console);
+        text(&target, &target.pools[0])
     };
     let both = config(BOTH);
     for line in [

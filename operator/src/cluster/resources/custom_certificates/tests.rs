@@ -164,7 +164,7 @@ fn keeps_last_valid_certificate() {
 
 #[test]
 fn requires_per_broker_hostnames() {
-    let cluster = cluster(|raw| {
+    let target = cluster(|raw| {
         let listeners = json!([
             {"name": "secure", "port": 9093, "tls": true},
             {"name": "world", "port": 9094, "tls": true, "type": "sni", "host": "example.com"},
@@ -172,7 +172,7 @@ fn requires_per_broker_hostnames() {
         ]);
         raw.spec.listeners = serde_json::from_value(listeners).unwrap();
     });
-    let hosts = |at: usize| hosts(&cluster, &cluster.listeners[at]);
+    let hosts = |at: usize| hosts(&target, &target.listeners[at]);
     let inside = ["events-bootstrap.kafka.svc", "events-brokers-0.events-brokers.kafka.svc"];
     assert_eq!(hosts(0), inside);
     assert_eq!(hosts(1), ["broker-0.example.com"]);

@@ -7,7 +7,7 @@ use crate::cluster::target::Target;
 
 #[test]
 fn never_isolates_unrestricted_pods() {
-    let cluster = dedicated_controller_cluster();
+    let target = dedicated_controller_cluster();
     let pod = json!({"metadata": {"labels": {CLUSTER: "events", "injected": "true"}}});
     let pods = BTreeMap::from([("pod".to_owned(), from_value(pod).unwrap())]);
     let not_injected = json!([{"key": "injected", "operator": "DoesNotExist"}]);
@@ -22,14 +22,14 @@ fn never_isolates_unrestricted_pods() {
         let spec = json!({"podSelector": selector, "policyTypes": [kind]});
         let policy = from_value(json!({"metadata": {"name": name}, "spec": spec})).unwrap();
         let mut inputs = EgressInputs::default();
-        inputs.add_policy(&cluster, policy);
-        assert_eq!(rules(&cluster, &inputs, &pods).is_some(), has_rules, "{name}: {spec}");
+        inputs.add_policy(&target, policy);
+        assert_eq!(rules(&target, &inputs, &pods).is_some(), has_rules, "{name}: {spec}");
     }
 }
 
 #[test]
 fn keeps_rules_while_any_pod_is_isolated() {
-    let cluster = dedicated_controller_cluster();
+    let target = dedicated_controller_cluster();
     for (own, pool, has_rules) in
         [("Egress", "control", true), ("Egress", "absent", false), ("Ingress", "control", false)]
     {
@@ -39,14 +39,14 @@ fn keeps_rules_while_any_pod_is_isolated() {
         {
             let spec = json!({"podSelector": {"matchLabels": labels}, "policyTypes": [kind]});
             let policy = json!({"metadata": {"name": name}, "spec": spec});
-            inputs.add_policy(&cluster, from_value(policy).unwrap());
+            inputs.add_policy(&target, from_value(policy).unwrap());
         }
-        assert_eq!(rules(&cluster, &inputs, &BTreeMap::new()).is_some(), has_rules, "{own} {pool}");
+        assert_eq!(rules(&target, &inputs, &BTreeMap::new()).is_some(), has_rules, "{own} {pool}");
     }
 }
 
 /// Returns the destination and ports of each rule after those for peers and DNS.
-fn endpoint_rules(cluster: &Target) -> Value {
+fn endpoint_rules(target: &Target) -> Value {
     let service = json!({"selector": {"app": "a"}, "ports": [{"port": 80, "targetPort": "web"}]});
     let services = [(("infra".to_owned(), "known".to_owned()), from_value(service).unwrap())];
     let inputs = EgressInputs {
@@ -55,7 +55,7 @@ fn endpoint_rules(cluster: &Target) -> Value {
         services: services.into(),
         sources: BTreeSet::new(),
     };
-    let rules = rules(cluster, &inputs, &BTreeMap::new()).unwrap();
+    let rules = rules(target, &inputs, &BTreeMap::new()).unwrap();
     let summary = |rule: &NetworkPolicyEgressRule| {
         let ports: Vec<_> = rule.ports.iter().flatten().map(|it| &it.port).collect();
         json!([json!(rule.to)[0], ports])
@@ -78,9 +78,9 @@ fn allows_narrowest_destination_for_url() {
         ("http://[2001:db8::1]/", json!([[{"ipBlock": {"cidr": "2001:db8::1/128"}}, [80]]])),
         ("http://localhost:4318/", json!([])),
     ] {
-        let mut cluster = cluster(|_| {});
-        cluster.config.insert("barnabas.telemetry.otlp.endpoint".to_owned(), url.to_owned());
-        assert_eq!(endpoint_rules(&cluster), expected, "{url}");
+        let mut target = cluster(|_| {});
+        target.config.insert("barnabas.telemetry.otlp.endpoint".to_owned(), url.to_owned());
+        assert_eq!(endpoint_rules(&target), expected, "{url}");
     }
 }
 

@@ -19,13 +19,13 @@ fn with_oauth(overrides: &Value) -> Target {
         {"name": "sso", "port": 9093, "tls": true, "authentication": sso},
         {"name": "pods", "port": 9094, "tls": true, "authentication": {"type": "service-account"}},
     ]);
-    let cluster = cluster(|raw| raw.spec.listeners = serde_json::from_value(listeners).unwrap());
-    Target { stage: TlsStage::TlsOnly, ..cluster }
+    let target = cluster(|raw| raw.spec.listeners = serde_json::from_value(listeners).unwrap());
+    Target { stage: TlsStage::TlsOnly, ..target }
 }
 
 fn configs(overrides: &Value) -> BTreeMap<String, String> {
-    let cluster = with_oauth(overrides);
-    properties(&cluster, &cluster.pools[0])
+    let target = with_oauth(overrides);
+    properties(&target, &target.pools[0])
 }
 
 #[test]
@@ -49,9 +49,9 @@ fn service_account_token_is_only_for_api_server() {
     configs.retain(|_, value| value.contains(service_account::MOUNT));
     assert!(!configs.is_empty());
     assert!(configs.keys().all(|name| name.starts_with("listener.name.pods.")), "{configs:?}");
-    let mut cluster = with_oauth(&json!({}));
-    cluster.listeners.pop();
-    assert!(!service_account::is_mounted(&cluster, &cluster.pools[0]));
+    let mut target = with_oauth(&json!({}));
+    target.listeners.pop();
+    assert!(!service_account::is_mounted(&target, &target.pools[0]));
 }
 
 #[test]
@@ -65,8 +65,8 @@ fn never_trusts_cluster_ca_for_issuer() {
 #[test]
 fn restarts_brokers_exactly_when_configs_change() {
     let state = |overrides: &Value| {
-        let cluster = with_oauth(overrides);
-        (pod_fingerprint::compute(&cluster, &cluster.pools[0], None), configs(overrides))
+        let target = with_oauth(overrides);
+        (pod_fingerprint::compute(&target, &target.pools[0], None), configs(overrides))
     };
     let before = state(&json!({}));
     for field in ["provider", "issuer", "jwksUrl", "audience", "principalClaim", "caSecretName"] {

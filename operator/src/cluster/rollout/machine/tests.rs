@@ -180,10 +180,10 @@ fn failure_after_canary_stops_and_restores_updated_nodes() {
 
 #[test]
 fn change_to_one_pool_has_its_canary_there() {
-    let mut cluster = dedicated_controller_cluster();
-    let mut world = World::new(&cluster, 1);
-    cluster.pools[0].template.priority_class_name = Some("high".to_owned());
-    world.facts.request.revision = Revision::of(&cluster);
+    let mut target = dedicated_controller_cluster();
+    let mut world = World::new(&target, 1);
+    target.pools[0].template.priority_class_name = Some("high".to_owned());
+    world.facts.request.revision = Revision::of(&target);
     assert_eq!(world.reach(Succeeded).report.canary, Some(1));
     assert_eq!(world.restarts(), [1, 1, 1, 0, 0, 0]);
 }

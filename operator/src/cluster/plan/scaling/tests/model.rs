@@ -51,9 +51,9 @@ impl Model {
         // A release tag skips the migration to mTLS.
         model.raw.spec.image = Some("broker:0.2.0".to_owned());
         model.set_pools(pools);
-        let target = desired_state(&model.spec(), &ClusterState::default()).unwrap();
-        model.live.quorum.voters = target.cluster.voters.iter().map(|id| (*id, true)).collect();
-        for object in &target.objects {
+        let desired = desired_state(&model.spec(), &ClusterState::default()).unwrap();
+        model.live.quorum.voters = desired.target.voters.iter().map(|id| (*id, true)).collect();
+        for object in &desired.objects {
             model.apply(object);
         }
         model.run_nodes();
@@ -85,9 +85,9 @@ impl Model {
                 (objects, pods, claims, it.live.clone(), it.restarted.len())
             };
             let before = snapshot(self);
-            let target = self.reconcile();
+            let desired = self.reconcile();
             if snapshot(self) == before {
-                return target;
+                return desired;
             }
         }
         panic!("does not settle: {:?}, {:?}", self.quorum_sizes, self.restarted);
@@ -111,21 +111,21 @@ impl Model {
         let (observed, live) = (self.observed.clone(), Some(self.live.clone()));
         let mut state = ClusterState { observed, live, ..ClusterState::default() };
         state.remembered.quorum_formed = true;
-        let target = desired_state(&self.spec(), &state).unwrap();
+        let desired = desired_state(&self.spec(), &state).unwrap();
         let early = early_steps(&self.spec(), &state);
-        for step in if early.is_empty() { plan(&target, &state).steps } else { early } {
+        for step in if early.is_empty() { plan(&desired, &state).steps } else { early } {
             match step {
                 PlanStep::Kubernetes(action) => self.act(action),
                 PlanStep::Kafka(request) => self.request(&request),
             }
         }
         self.run_nodes();
-        let (leaving, holder) = (&target.cluster.leaving, self.live.partitions[0].replicas[0]);
+        let (leaving, holder) = (&desired.target.leaving, self.live.partitions[0].replicas[0]);
         assert!(!self.live.brokers[&holder].fenced, "broker {holder} left with a replica");
         if self.moves_replicas && leaving.contains(&holder) {
             self.place_replica(leaving);
         }
-        target
+        desired
     }
 
     fn place_replica(&mut self, leaving: &BTreeSet<i32>) {

@@ -56,9 +56,9 @@ fn without_configs(revision: &Revision) -> Revision {
 }
 
 impl World {
-    pub(super) fn new(cluster: &Target, seed: u64) -> Self {
-        let revision = Revision::of(cluster);
-        let nodes = cluster.nodes().map(|(id, pool)| Node {
+    pub(super) fn new(target: &Target, seed: u64) -> Self {
+        let revision = Revision::of(target);
+        let nodes = target.nodes().map(|(id, pool)| Node {
             id,
             pool: pool.name.clone(),
             is_broker: pool.broker,
