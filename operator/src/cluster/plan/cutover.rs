@@ -91,3 +91,41 @@ fn closes_address(live: &Exposure, desired: &Exposure) -> bool {
 fn is_load_balancer(service: &ServiceSpec) -> bool {
     service.type_.as_deref() == Some("LoadBalancer")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::pod_change::before_roll;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, running};
+
+    /// Whether a broker's object stays after its listener changed and `edit` was applied to it.
+    fn stays(kind: &str, old: &str, new: &str, edit: fn(&mut Value)) -> bool {
+        let [old, new] = [old, new].map(|fields| {
+            let common = "name: a, port: 9095, tls: true, authentication: {type: tls}";
+            let listener = serde_yaml::from_str(&format!("{{{common}, {fields}}}")).unwrap();
+            cluster(|raw| raw.spec.listeners.push(listener))
+        });
+        let (key, observed) = ((kind.to_owned(), "events-0-a".to_owned()), before_roll(&old, &new));
+        let mut live = running(&old).objects[&key].clone();
+        edit(&mut live);
+        let metadata = ObjectMeta::deserialize(&live["metadata"]).unwrap();
+        is_deferred(&new, &observed, &metadata, &live, observed.objects.get(&key))
+    }
+
+    #[test]
+    fn keeps_address_unless_access_may_shrink() {
+        let routed = "type: sni, gateway: a/b, ingressClass: c, host: a.test";
+        for (kind, old, new) in [
+            ("Service", "type: loadBalancer", "type: nodePort"),
+            ("Service", "type: loadBalancer", "type: loadBalancer, advertisedPort: 9100"),
+            ("Service", "type: nodePort", "type: internal"),
+            ("Ingress", routed, &routed.replace("a.test", "b.test")),
+            ("TLSRoute", routed, &routed.replace("a.test", "b.test")),
+        ] {
+            assert!(stays(kind, old, new, |_| {}), "{kind} {new}");
+            assert!(!stays(kind, old, new, |it| it["spec"] = "invalid".into()), "{kind} {new}");
+        }
+        let restricted = "type: nodePort, networkPolicy: [10.0.0.0/8]";
+        assert!(!stays("Service", "type: loadBalancer", restricted, |_| {}));
+    }
+}
