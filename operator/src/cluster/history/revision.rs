@@ -11,8 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::retention::safer_configs;
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 use crate::fingerprint;
 
 /// Name prefixes of the configs that protect connections or name a recipient of data.

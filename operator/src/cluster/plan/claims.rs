@@ -12,8 +12,7 @@ use serde_json::{Value, json};
 use super::quorum::formed_before;
 use super::step::{KubeAction, PlanStep};
 use crate::cluster::resources::{CLAIM_METADATA, CLUSTER_ID, QUORUM_FORMED, labels};
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::is_serving;
 

@@ -177,8 +177,7 @@ fn name(level: i16) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::fixtures::draft;
-    use crate::cluster::fixtures::{running, three_node_cluster};
+    use crate::cluster::fixtures::{draft, running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::resources::build;

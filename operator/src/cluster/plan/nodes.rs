@@ -12,8 +12,7 @@ use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
-use crate::k8s::pods::PodState;
-use crate::k8s::pods::{has_started, is_main_serving, phase};
+use crate::k8s::pods::{PodState, has_started, is_main_serving, phase};
 
 /// Returns all desired nodes, ordered by ID.
 #[must_use]

@@ -20,10 +20,10 @@ use crate::cluster::disruption_budget::Budget;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::endpoints::LISTENER;
 use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
-use crate::cluster::resources::{CLAIM_METADATA, CLUSTER_ID, pod_disruption_budget};
-use crate::cluster::resources::{routes, stage_of};
-use crate::cluster::spec::image;
-use crate::cluster::spec::{Pool, TlsStage};
+use crate::cluster::resources::{
+    CLAIM_METADATA, CLUSTER_ID, pod_disruption_budget, routes, stage_of,
+};
+use crate::cluster::spec::{Pool, TlsStage, image};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::quantity;

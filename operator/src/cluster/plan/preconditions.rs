@@ -58,8 +58,7 @@ mod tests {
     use super::super::step::{KubeAction, PlanStep};
     use super::super::steps_for;
     use super::*;
-    use crate::cluster::fixtures::draft;
-    use crate::cluster::fixtures::three_node_cluster;
+    use crate::cluster::fixtures::{draft, three_node_cluster};
     use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
     use crate::cluster::spec::TlsStage;
 

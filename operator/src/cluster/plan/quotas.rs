@@ -6,8 +6,7 @@
 use barnabas_crds::cluster::{DefaultUserQuotas, DefaultUserQuotasStatus};
 
 use super::step::AdminRequest;
-use crate::cluster::spec::Spec;
-use crate::cluster::spec::TlsStage;
+use crate::cluster::spec::{Spec, TlsStage};
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::kafka::{DefaultQuotaChange, DefaultQuotas, Quotas};

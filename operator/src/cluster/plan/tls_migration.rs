@@ -13,12 +13,9 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::resources::pod::CONFIG;
+use crate::cluster::resources::pod::{BROKER_CONTAINER, CONFIG};
 use crate::cluster::resources::stage_of;
-use crate::cluster::spec::Spec;
-use crate::cluster::spec::TlsStage;
-use crate::cluster::spec::image;
+use crate::cluster::spec::{Spec, TlsStage, image};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;

@@ -15,8 +15,7 @@ use webpki_root_certs::TLS_SERVER_ROOT_CERTS;
 
 use super::security::{ISSUER_SUFFIX, issuer_file};
 use super::{CLIENTS_CA, LISTENER_PREFIX, endpoints, keystore_file, listeners, truststore_file};
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 use crate::pki::{self, CaSet, CertificateSummary, ChainError, ParentCa, ParentCaError};
 
 /// The keys of a Secret with a certificate, as Kubernetes and cert-manager name them.

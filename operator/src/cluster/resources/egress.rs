@@ -21,8 +21,7 @@ use kube::core::{Selector, SelectorExt};
 
 use super::network_policy::{namespace, own_pods};
 use super::{CONTROLLER_PORT, REPLICATION_PORT, pod, properties};
-use crate::cluster::spec::Spec;
-use crate::cluster::spec::TlsStage;
+use crate::cluster::spec::{Spec, TlsStage};
 use crate::cluster::target::Target;
 
 /// Suffixes of the broker configs whose values are URLs that brokers connect to.

@@ -6,8 +6,7 @@ use barnabas_crds::cluster::{Listener, ListenerType, NODE_ID_PLACEHOLDER};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::listeners;
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 
 /// Label with the listener name of a Service or route.
 pub(crate) const LISTENER: &str = "kafka.barnabas.dev/listener";

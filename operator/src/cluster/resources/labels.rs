@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 
 /// Label with the name of the KafkaCluster.
 pub(crate) const CLUSTER: &str = "kafka.barnabas.dev/cluster";

@@ -4,8 +4,7 @@ use barnabas_crds::cluster::{Listener, ListenerType, NODE_ID_PLACEHOLDER};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::{CONTROLLER_PORT, REPLICATION_PORT, headless_service};
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 
 /// The default port of SNI routers.
 const ROUTER_PORT: i32 = 443;

@@ -20,8 +20,7 @@ use super::{
     ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint, properties,
     security, service_account,
 };
-use crate::cluster::spec::image;
-use crate::cluster::spec::{Pool, TlsStage};
+use crate::cluster::spec::{Pool, TlsStage, image};
 use crate::cluster::target::Target;
 use crate::k8s::pod_template;
 use crate::k8s::pods::MainContainer;

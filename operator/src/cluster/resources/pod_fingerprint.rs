@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 
 use super::http_apis;
 use crate::cluster::spec::{Pool, TlsStage};
-use crate::cluster::target::Target;
-use crate::cluster::target::defaults;
+use crate::cluster::target::{Target, defaults};
 use crate::fingerprint;
 
 /// Hashes the settings that affect the pods, except for the image, which is compared directly.

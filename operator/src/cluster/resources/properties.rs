@@ -9,10 +9,8 @@ use std::fmt::Write;
 
 use super::listeners::{self, CONTROLLER, REPLICATION};
 use super::{DATA_DIR, bucket, http_apis, security};
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::tls_configs;
-use crate::cluster::target::Target;
-use crate::cluster::target::defaults;
+use crate::cluster::spec::{Pool, tls_configs};
+use crate::cluster::target::{Target, defaults};
 
 /// Renders the file deterministically.
 pub(super) fn text(target: &Target, pool: &Pool) -> String {

@@ -6,8 +6,7 @@ use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerOauth
 
 use super::listeners::{CONTROLLER, REPLICATION, name_of};
 use super::service_account;
-use crate::cluster::spec::tls_configs;
-use crate::cluster::spec::{Pool, TlsStage};
+use crate::cluster::spec::{Pool, TlsStage, tls_configs};
 use crate::cluster::target::Target;
 
 /// Mount path of the node Secret.

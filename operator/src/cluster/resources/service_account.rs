@@ -7,8 +7,7 @@ use k8s_openapi::api::core::v1::{
     ServiceAccountTokenProjection, Volume, VolumeProjection,
 };
 
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 use crate::cluster::target::Target;
 
 /// Mount path of the token and the API server's CA.

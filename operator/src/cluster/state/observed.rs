@@ -18,8 +18,7 @@ use crate::cluster::disruption_budget::Budget;
 use crate::cluster::resources::egress::EgressInputs;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::{BUDGET, POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
-use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Pool, Spec};
 use crate::k8s::pods;
 use crate::k8s::rendered::Rendered;
 
