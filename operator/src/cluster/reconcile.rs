@@ -165,40 +165,38 @@ async fn plan_and_apply(
     context: &Context,
     cluster: &KafkaCluster,
     desired: &DesiredState,
-    mut cluster_state: ClusterState,
+    mut state: ClusterState,
     rollout: &mut Rollout,
     early_failures: StepFailures,
 ) -> Result<Next, Error> {
     let target = &desired.target;
-    observe::moves::load(context, cluster, target, &mut cluster_state).await;
-    observe::mark_converged(&context.client, desired, &mut cluster_state.observed).await?;
-    let mut plan = plan(desired, &cluster_state);
-    if !plan.steps.is_empty() && is_outdated(context, cluster, &cluster_state.observed) {
+    observe::moves::load(context, cluster, target, &mut state).await;
+    observe::mark_converged(&context.client, desired, &mut state.observed).await?;
+    let mut plan = plan(desired, &state);
+    if !plan.steps.is_empty() && is_outdated(context, cluster, &state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
     if rollout.prepare(context, cluster, target, &plan).await?.is_break() {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let mut failures = execute(context, cluster, &plan.steps, target, &cluster_state.observed)
-        .await?
-        .or(early_failures);
+    let mut failures =
+        execute(context, cluster, &plan.steps, target, &state.observed).await?.or(early_failures);
     if failures.is_stale {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    reopen_budget(context, desired, &plan.steps, &cluster_state.observed, &mut failures).await;
-    cluster_state.peers = observe::peers::query(&*context.io, &cluster_state).await;
-    cluster_state.bucket.nodes =
-        observe::bucket::query(&*context.io, target, &cluster_state.observed).await;
+    reopen_budget(context, desired, &plan.steps, &state.observed, &mut failures).await;
+    state.peers = observe::peers::query(&*context.io, &state).await;
+    state.bucket.nodes = observe::bucket::query(&*context.io, target, &state.observed).await;
     // A rejected step is not work in progress, which would hide `Stalled`.
     plan.steps.retain(|step| !failures.independent.contains(step));
-    let problems = failures.non_blocking.take().into_iter().chain(cluster_state.holds.problem());
+    let problems = failures.non_blocking.take().into_iter().chain(state.holds.problem());
     failures.non_blocking = problems.reduce(Health::or_failure);
-    let (mut status, health) = report(desired, &cluster_state, &plan, failures.blocking.as_ref());
-    moves::fill(&mut status, cluster.status.as_ref(), target, &cluster_state);
+    let (mut status, health) = report(desired, &state, &plan, failures.blocking.as_ref());
+    moves::fill(&mut status, cluster.status.as_ref(), target, &state);
     let (status, health) = rollout.report(status, health, failures.non_blocking.is_some());
-    let (mut status, health) = bucket::report(status, health, cluster, target, &cluster_state);
-    console::report(&mut status, cluster, target, cluster_state.observed.at);
-    let health = client_hold::explain(health, target, &cluster_state);
+    let (mut status, health) = bucket::report(status, health, cluster, target, &state);
+    console::report(&mut status, cluster, target, state.observed.at);
+    let health = client_hold::explain(health, target, &state);
     finish(context, cluster, target, status, health, failures).await
 }
 

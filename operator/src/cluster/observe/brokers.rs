@@ -23,26 +23,22 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 /// Number of brokers to try, since the first may be shutting down.
 const ATTEMPTS: usize = 3;
 
-/// Adds the Kafka state to `cluster_state` if any broker is ready.
-pub(crate) async fn query_brokers(
-    admin: &Admin,
-    spec: &Admitted,
-    cluster_state: &mut ClusterState,
-) {
-    if !cluster_state.observed.is_queryable() {
+/// Adds the Kafka state to `state` if any broker is ready.
+pub(crate) async fn query_brokers(admin: &Admin, spec: &Admitted, state: &mut ClusterState) {
+    if !state.observed.is_queryable() {
         return;
     }
-    let (restarts, leaving) = spec.pending_changes(cluster_state);
-    cluster_state.live = read(admin, spec, restarts, &leaving).await;
+    let (restarts, leaving) = spec.pending_changes(state);
+    state.live = read(admin, spec, restarts, &leaving).await;
     // The response may reveal that a restart is needed.
-    if !restarts && spec.pending_changes(cluster_state).0 {
+    if !restarts && spec.pending_changes(state).0 {
         let refreshed = read(admin, spec, true, &leaving).await;
-        cluster_state.live = refreshed.or(cluster_state.live.take());
+        state.live = refreshed.or(state.live.take());
     }
-    super::repair::query(admin, cluster_state).await;
-    if let Some(live) = &mut cluster_state.live {
+    super::repair::query(admin, state).await;
+    if let Some(live) = &mut state.live {
         query_inherited_quotas(admin, spec, live).await;
-        let observed = &cluster_state.observed;
+        let observed = &state.observed;
         live.unregistered_controllers =
             admin.unregistered_controllers(|id| observed.has_pod_of(id));
     }

@@ -40,23 +40,20 @@ pub(crate) struct DesiredState {
 /// # Errors
 ///
 /// Fails if a conflict blocks the whole spec.
-pub(super) fn desired_state(
-    spec: &Spec,
-    cluster_state: &ClusterState,
-) -> Result<DesiredState, Conflict> {
-    let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
-    let FeasibleSpec { mut target, excluded, .. } = feasible(spec, cluster_state)?;
-    if cluster_state.lacks_certificates {
+pub(super) fn desired_state(spec: &Spec, state: &ClusterState) -> Result<DesiredState, Conflict> {
+    let (observed, live) = (&state.observed, state.live.as_ref());
+    let FeasibleSpec { mut target, excluded, .. } = feasible(spec, state)?;
+    if state.lacks_certificates {
         target.stage = TlsStage::Plaintext;
     }
     let excluded = excluded.or(tls_migration::exclude_conflicting(&mut target, observed, live)?);
     target.quorum_formed |= quorum::formed_before(observed);
-    let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut target, cluster_state);
-    target.budget = budget::desired(&target, cluster_state);
-    target.demoted = healing::demoted(&target, cluster_state);
+    let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut target, state);
+    target.budget = budget::desired(&target, state);
+    target.demoted = healing::demoted(&target, state);
     target.egress = egress::rules(&target, &observed.egress, &observed.pods);
     target.closed_ports = http_apis::closed_ports(&target, observed);
-    target.client_hold = client_hold::desired(spec, &target, cluster_state);
+    target.client_hold = client_hold::desired(spec, &target, state);
     config_files::pin(&mut target, observed);
     let objects = build(&target);
     Ok(DesiredState { target, objects, blocked, waits, excluded })
@@ -90,15 +87,15 @@ pub(super) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
 /// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
 /// queries.
 #[must_use]
-pub(super) fn pending_changes(spec: &Spec, cluster_state: &ClusterState) -> (bool, BTreeSet<i32>) {
-    let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
-    let Ok(FeasibleSpec { target, .. }) = feasible(spec, cluster_state) else {
+pub(super) fn pending_changes(spec: &Spec, state: &ClusterState) -> (bool, BTreeSet<i32>) {
+    let (observed, live) = (&state.observed, state.live.as_ref());
+    let Ok(FeasibleSpec { target, .. }) = feasible(spec, state) else {
         return Default::default();
     };
     let mut nodes = nodes(&target, observed);
     racks::mark_outdated(&mut nodes, &target, observed, live);
     addresses::mark_outdated(&mut nodes, &target, observed);
-    let restarts = cluster_state.remembered.rolling || nodes.iter().any(roll::is_outdated);
+    let restarts = state.remembered.rolling || nodes.iter().any(roll::is_outdated);
     (
         restarts,
         &cordon::marked(&target, &scale::leaving(&target, observed), observed) | &target.drained,

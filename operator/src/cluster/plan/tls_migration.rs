@@ -144,15 +144,14 @@ pub(crate) fn exclude_conflicting(
 /// Returns a note that inter-node traffic is plaintext, unless a migration is due. Certificate
 /// failures are reported as a [`Conflict`] instead.
 #[must_use]
-pub(crate) fn status_note(target: &Target, cluster_state: &ClusterState) -> Option<String> {
-    let is_plaintext =
-        pod_stages(&cluster_state.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
-    if !is_plaintext || target.stage != TlsStage::Plaintext || cluster_state.lacks_certificates {
+pub(crate) fn status_note(target: &Target, state: &ClusterState) -> Option<String> {
+    let is_plaintext = pod_stages(&state.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
+    if !is_plaintext || target.stage != TlsStage::Plaintext || state.lacks_certificates {
         return None;
     }
     let end = if target.plaintext_nodes {
         format!("the annotation {PLAINTEXT_NODES} is removed")
-    } else if cluster_state.live.as_ref().is_some_and(|live| live.lacks_tls) {
+    } else if state.live.as_ref().is_some_and(|live| live.lacks_tls) {
         "the nodes run a newer image that supports TLS".to_owned()
     } else {
         "the operator has confirmed that the nodes support TLS".to_owned()

@@ -22,16 +22,13 @@ use crate::reason::Reason;
 #[must_use]
 pub(crate) fn report(
     desired: &DesiredState,
-    cluster_state: &ClusterState,
+    state: &ClusterState,
     plan: &ClusterPlan,
     blocking: Option<&Health>,
 ) -> (KafkaClusterStatus, Health) {
     let target = &desired.target;
-    let inputs = StatusInputs {
-        observed: &cluster_state.observed,
-        nodes: &plan.nodes,
-        live: cluster_state.live.as_ref(),
-    };
+    let inputs =
+        StatusInputs { observed: &state.observed, nodes: &plan.nodes, live: state.live.as_ref() };
     let health = match &plan.conflict {
         Some(conflict) => Health::stalled(conflict.reason(), conflict.to_string()),
         None => super::health(target, &inputs, &plan.steps, &plan.next),
@@ -40,21 +37,21 @@ pub(crate) fn report(
         Some(blocking) => health.with_failure(blocking.clone()),
         None => health,
     };
-    let health = peers::explain(explain(health, desired, &inputs), target, cluster_state);
-    let mut health = add_blocked_changes(health, desired, cluster_state);
-    health = moves::explain(health, cluster_state, plan.started == Some(Operation::Balance));
-    for note in healing::status_notes(target, cluster_state) {
+    let health = peers::explain(explain(health, desired, &inputs), target, state);
+    let mut health = add_blocked_changes(health, desired, state);
+    health = moves::explain(health, state, plan.started == Some(Operation::Balance));
+    for note in healing::status_notes(target, state) {
         health.message = format!("{}; {note}", health.message);
     }
-    if let Some(note) = tls_migration::status_note(target, cluster_state) {
+    if let Some(note) = tls_migration::status_note(target, state) {
         health.message = format!("{}; {note}", health.message);
     }
     let status = KafkaClusterStatus {
         plan: plan.review.status.clone(),
-        unclean_elections: cluster_state.has_unclean_topic,
+        unclean_elections: state.has_unclean_topic,
         ..super::status(target, &inputs)
     };
-    (status, drains::explain(super::plan::explain(health, target, plan), target, cluster_state))
+    (status, drains::explain(super::plan::explain(health, target, plan), target, state))
 }
 
 /// Adds cluster-wide diagnostics to `health`.
@@ -76,14 +73,10 @@ fn explain(health: Health, desired: &DesiredState, inputs: &StatusInputs<'_>) ->
 
 /// Adds blocked changes to `health`: brokers with replicas, waiting nodes, excluded pools, volume
 /// sizes and addresses.
-fn add_blocked_changes(
-    mut health: Health,
-    desired: &DesiredState,
-    cluster_state: &ClusterState,
-) -> Health {
+fn add_blocked_changes(mut health: Health, desired: &DesiredState, state: &ClusterState) -> Health {
     let mut waits = desired.waits.clone();
-    waits.extend(moves::drain_progress(&desired.target, cluster_state));
-    if let Some((reason, why)) = moves::blocked(cluster_state).or(desired.blocked.as_ref()) {
+    waits.extend(moves::drain_progress(&desired.target, state));
+    if let Some((reason, why)) = moves::blocked(state).or(desired.blocked.as_ref()) {
         health = health.or_stalled(*reason, [slice::from_ref(why), &waits].concat().join("; "));
     } else if !waits.is_empty() {
         health = health.or_reconciling(Reason::ChangingBrokers, waits.join("; "));
@@ -97,16 +90,16 @@ fn add_blocked_changes(
 
         return health.or_stalled(conflict.reason(), conflict.to_string());
     }
-    let (target, observed) = (&desired.target, &cluster_state.observed);
+    let (target, observed) = (&desired.target, &state.observed);
     if let Some(why) = super::rejected_template(observed) {
         health = health.or_stalled(Reason::PodRefused, why);
     }
-    if let Some(why) = dynamic_config::rejection(target, cluster_state) {
+    if let Some(why) = dynamic_config::rejection(target, state) {
         health = health.or_stalled(Reason::ConfigRejected, why);
     }
-    health = metadata_version::explain(health, target, cluster_state.live.as_ref());
-    health = extensions::explain(health, target, cluster_state.live.as_ref());
-    health = extensions::explain_restart(health, target, cluster_state);
+    health = metadata_version::explain(health, target, state.live.as_ref());
+    health = extensions::explain(health, target, state.live.as_ref());
+    health = extensions::explain_restart(health, target, state);
     match resize::size_error(target, observed).or_else(|| addresses::error(target, observed)) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
@@ -131,17 +124,16 @@ mod tests {
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<Reason> {
         let brokers = (0..3).map(|id| (id, BrokerUsage::default())).collect();
-        let mut cluster_state = ClusterState {
+        let mut state = ClusterState {
             observed: running(&three_node_cluster()),
             live: Some(healthy()),
             usage: Usage { brokers, ..Usage::default() }.into(),
             ..ClusterState::default()
         };
-        let desired = Admitted::unchecked(&spec(edit)).desired_state(&cluster_state).unwrap();
-        cluster_state.moves.requirements = Some(Default::default());
-        simulation::observe(&desired.target, &mut cluster_state);
-        add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &desired, &cluster_state)
-            .stalled
+        let desired = Admitted::unchecked(&spec(edit)).desired_state(&state).unwrap();
+        state.moves.requirements = Some(Default::default());
+        simulation::observe(&desired.target, &mut state);
+        add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &desired, &state).stalled
     }
 
     #[test]
@@ -164,13 +156,13 @@ mod tests {
                 let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
                 raw.metadata.annotations = Some(annotation.into_iter().collect());
             });
-            let cluster_state = ClusterState {
+            let state = ClusterState {
                 observed: rolled(&three_node_cluster()),
                 live,
                 ..ClusterState::default()
             };
-            let desired = Admitted::unchecked(&spec).desired_state(&cluster_state).unwrap();
-            report(&desired, &cluster_state, &plan(&desired, &cluster_state), None).1.message
+            let desired = Admitted::unchecked(&spec).desired_state(&state).unwrap();
+            report(&desired, &state, &plan(&desired, &state), None).1.message
         };
         let old = KafkaState { lacks_tls: true, ..healthy() };
         for (annotation, live, end) in [
