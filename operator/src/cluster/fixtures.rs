@@ -84,10 +84,6 @@ pub(crate) fn cluster(edit: impl FnOnce(&mut KafkaCluster)) -> Target {
     )
 }
 
-pub(crate) fn draft(spec: &Spec) -> Target {
-    Target::draft(spec, &Remembered::default())
-}
-
 pub(super) fn validate(
     cluster: &KafkaCluster,
     id: &str,

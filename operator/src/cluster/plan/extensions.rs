@@ -98,7 +98,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
-    use crate::cluster::fixtures::{draft, resource, running, three_node_cluster};
+    use crate::cluster::fixtures::{resource, running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::plan::schedule::action;
@@ -155,7 +155,7 @@ mod tests {
             (off, 1, 1, None, Some(0), Some(Reason::DisablingExtensions)),
             (off, 0, 0, None, None, None),
         ] {
-            let mut target = draft(&three_node_cluster().spec);
+            let mut target = Target::initial(&three_node_cluster().spec);
             target.runs_links = true;
             let (nodes, objects) = (nodes(&target, &running(&target)), build(&target));
             target.extensions = requested;

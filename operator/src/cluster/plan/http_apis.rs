@@ -71,7 +71,6 @@ fn running_listeners<'a>(
 
 #[cfg(test)]
 mod tests {
-    use crate::cluster::fixtures::draft;
     use serde_json::{Value, json};
 
     use super::super::pod_change::before_roll;
@@ -126,7 +125,9 @@ mod tests {
     fn restarts_only_brokers() {
         let old = dedicated_controller_cluster();
         let enabled = cluster(|raw| raw.spec.schema_registry = Some(Default::default()));
-        let new = draft(&old.spec.clone().with(|it| it.http_apis.clone_from(&enabled.http_apis)));
+        let new = Target::initial(
+            &old.spec.clone().with(|it| it.http_apis.clone_from(&enabled.http_apis)),
+        );
         assert_eq!(pod::template(&old, &old.pools[0]), pod::template(&new, &new.pools[0]));
         let fingerprint = |it: &Target| pod::settings_fingerprint(it, &it.pools[1]);
         assert_ne!(fingerprint(&old), fingerprint(&new));

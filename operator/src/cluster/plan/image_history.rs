@@ -37,7 +37,6 @@ pub(crate) fn carry_over(target: &mut Target, observed: &Observed) {
 
 #[cfg(test)]
 mod tests {
-    use crate::cluster::fixtures::draft;
     use std::process::Command;
 
     use serde::Deserialize;
@@ -92,7 +91,8 @@ mod tests {
         let native_architecture = Some("amd64".to_owned());
         let nothing = Observed::default();
         assert_eq!(architecture(with_image(None), &nothing), native_architecture);
-        let emulated = draft(&Spec { architecture: "arm64".to_owned(), ..with_image(None).spec });
+        let emulated =
+            Target::initial(&Spec { architecture: "arm64".to_owned(), ..with_image(None).spec });
         assert_eq!(architecture(emulated, &nothing).as_deref(), Some("arm64"));
         assert_eq!(architecture(with_image(Some("mine")), &nothing), None);
         let explicit = cluster(|raw| {

@@ -177,7 +177,7 @@ fn name(level: i16) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::fixtures::{draft, running, three_node_cluster};
+    use crate::cluster::fixtures::{running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::resources::build;
@@ -186,7 +186,7 @@ mod tests {
     /// A cluster at 4.1-IV1 whose nodes support 4.2-IV1.
     fn upgradable(requested: Option<&str>) -> (Target, Vec<Node>, KafkaState) {
         let metadata_version = requested.map(str::to_owned);
-        let target = draft(&Spec { metadata_version, ..three_node_cluster().spec });
+        let target = Target::initial(&Spec { metadata_version, ..three_node_cluster().spec });
         let nodes = nodes(&target, &running(&target));
         let levels = FeatureLevels { current: 27, supported: 29, limit: None };
         (target, nodes, KafkaState { metadata_levels: Some(levels), ..healthy() })

@@ -58,7 +58,7 @@ mod tests {
     use super::super::step::{KubeAction, PlanStep};
     use super::super::steps_for;
     use super::*;
-    use crate::cluster::fixtures::{draft, three_node_cluster};
+    use crate::cluster::fixtures::three_node_cluster;
     use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
     use crate::cluster::spec::TlsStage;
 
@@ -69,7 +69,7 @@ mod tests {
             let listeners = vec![serde_yaml::from_str(&listener).unwrap()];
             Target {
                 stage: TlsStage::TlsOnly,
-                ..draft(&three_node_cluster().spec.with(|it| it.listeners = listeners))
+                ..Target::initial(&three_node_cluster().spec.with(|it| it.listeners = listeners))
             }
         });
         let (observed, live) = (before_roll(&old, &new), Some(healthy()));

@@ -216,7 +216,6 @@ fn next(desired: TlsStage, seen: impl Iterator<Item = TlsStage>) -> TlsStage {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use crate::cluster::fixtures::draft;
     use barnabas_crds::KafkaCluster;
     use serde_json::json;
 
@@ -246,7 +245,7 @@ pub(crate) mod tests {
 
     #[test]
     fn single_node_migrates_in_one_restart() {
-        let plaintext = draft(&cluster(|_| {}).spec.with(|it| it.plaintext_nodes = true));
+        let plaintext = Target::initial(&cluster(|_| {}).spec.with(|it| it.plaintext_nodes = true));
         let tls = cluster(|raw| raw.spec.listeners[0].tls = Some(true));
         let tls = Target { stage: TlsStage::TlsOnly, ..tls };
         for (before, after) in [(&plaintext, &tls), (&tls, &plaintext)] {
@@ -353,14 +352,15 @@ pub(crate) mod tests {
 
     #[test]
     fn migrates_once_image_is_known_to_support_tls() {
-        let of =
-            |image: &str| draft(&three_node_cluster().spec.with(|it| it.image = image.to_owned()));
+        let of = |image: &str| {
+            Target::initial(&three_node_cluster().spec.with(|it| it.image = image.to_owned()))
+        };
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
         let new = |target: &Target| stage(target, &Observed::default(), None);
         assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
         let pinned = of(&format!("{}@sha256:0a", crate::BROKER_IMAGE));
         assert_eq!(new(&pinned), TlsStage::TlsOnly);
-        let restored = draft(
+        let restored = Target::initial(
             &other.spec.clone().with(|it| it.bucket = cluster(with_restore).spec.settings.bucket),
         );
         assert_eq!(new(&restored), TlsStage::TlsOnly);
@@ -395,7 +395,8 @@ pub(crate) mod tests {
 
     #[test]
     fn restore_overrides_plaintext_annotation() {
-        let restored = draft(&cluster(with_restore).spec.with(|it| it.plaintext_nodes = true));
+        let restored =
+            Target::initial(&cluster(with_restore).spec.with(|it| it.plaintext_nodes = true));
         assert_eq!(stage(&restored, &Observed::default(), None), TlsStage::TlsOnly);
         let started = running(&Target { stage: TlsStage::TlsOnly, ..restored.clone() });
         assert_eq!(stage(&restored, &started, None), TlsStage::TlsOnly);

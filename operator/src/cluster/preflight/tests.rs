@@ -55,7 +55,7 @@ impl World {
         let text = |it: Health| {
             format!("{} {}", it.stalled.map(Reason::name).unwrap_or_default(), it.message)
         };
-        (crate::cluster::fixtures::draft(&spec), pending.map(text).unwrap_or_default())
+        (Target::initial(&spec), pending.map(text).unwrap_or_default())
     }
 
     fn pod(&self) -> Value {
