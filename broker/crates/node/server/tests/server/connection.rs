@@ -8,16 +8,16 @@ use barnabas_net::{Encryption, Limits};
 use barnabas_server::Node;
 use barnabas_server::node::NodeParts;
 use barnabas_tls::{TlsListener, TlsSettings};
-use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, FetchRequest, MetadataRequest};
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, encode_request};
+use barnabas_wire::api::{ApiVersionsRequest, FetchRequest, MetadataRequest};
+use barnabas_wire::{ErrorCode, encode_request};
 use bytes::Bytes;
 use rcgen::{CertificateParams, KeyPair};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::support::{listen, listen_with_tls, parts};
+use super::support::{Client, listen, listen_with_tls, parts, wire};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -39,56 +39,24 @@ impl Server {
     }
 
     async fn connect(&self) -> Client {
-        Client { stream: TcpStream::connect(self.address).await.unwrap() }
+        Client::connect(self.address, TIMEOUT).await
     }
 
     async fn connect_as_broker(&self) -> Client {
-        Client { stream: TcpStream::connect(self.internal).await.unwrap() }
+        Client::connect(self.internal, TIMEOUT).await
     }
 }
 
-struct Client {
-    stream: TcpStream,
-}
-
-impl Client {
-    async fn call(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
-        self.stream.write_all(&request(version.min(4), correlation_id)).await.unwrap();
-        self.receive(version, correlation_id).await
-    }
-
-    async fn receive(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
-        let frame = timeout(TIMEOUT, self.frame())
-            .await
-            .expect("response should arrive before the timeout")
-            .unwrap();
-        let mut decoder = Decoder::new(frame);
-        let header = ResponseHeader::decode(&mut decoder, ApiKey::ApiVersions, version).unwrap();
-        assert_eq!(header.correlation_id, correlation_id);
-        ApiVersionsResponse::decode(&mut decoder, version).unwrap()
-    }
-
-    async fn frame(&mut self) -> std::io::Result<Bytes> {
-        let size = self.stream.read_i32().await?;
-        let mut frame = vec![0; usize::try_from(size).unwrap()];
-        self.stream.read_exact(&mut frame).await?;
-        Ok(frame.into())
-    }
-
-    /// Whether the broker closes the connection without sending another byte.
-    async fn is_closed(&mut self) -> bool {
-        let read = timeout(TIMEOUT, self.stream.read_u8()).await;
-        read.is_ok_and(|read| read.is_err())
+fn api_versions() -> ApiVersionsRequest {
+    ApiVersionsRequest {
+        client_software_name: "test".to_owned(),
+        client_software_version: "1.0".to_owned(),
+        ..ApiVersionsRequest::default()
     }
 }
 
 fn request(version: i16, correlation_id: i32) -> Bytes {
-    let request = ApiVersionsRequest {
-        client_software_name: "test".to_owned(),
-        client_software_version: "1.0".to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    encode_request(version, correlation_id, Some("client"), &request).unwrap().bytes
+    wire::encode(version, correlation_id, "client", &api_versions())
 }
 
 /// A request padded with zeros to `size` bytes, excluding the length prefix.
@@ -112,7 +80,7 @@ async fn responds_to_pipelined_requests_in_order() {
         client.stream.write_all(piece).await.unwrap();
     }
     for id in 0..200 {
-        let response = client.receive(3, id).await;
+        let response = client.receive::<ApiVersionsRequest>(3, id).await;
         assert_eq!(response.error_code, ErrorCode::NONE);
     }
 }
@@ -120,7 +88,7 @@ async fn responds_to_pipelined_requests_in_order() {
 #[tokio::test]
 async fn produce_is_advertised_from_version_0() {
     let server = Server::start(Limits::default());
-    let response = server.connect().await.call(4, 1).await;
+    let response = server.connect().await.call(4, &api_versions()).await;
     let produce = response.api_keys.iter().find(|api| api.api_key == 0).unwrap();
     assert_eq!((produce.min_version, produce.max_version), (0, 13));
     let zero = |name| response.supported_features.iter().any(|f| f.name == name);
@@ -130,7 +98,7 @@ async fn produce_is_advertised_from_version_0() {
 #[tokio::test]
 async fn hides_min_level_0_features_from_old_clients() {
     let server = Server::start(Limits::default());
-    let response = server.connect().await.call(3, 1).await;
+    let response = server.connect().await.call(3, &api_versions()).await;
     assert!(response.supported_features.iter().all(|feature| feature.min_version > 0));
 }
 
@@ -143,7 +111,7 @@ async fn ignores_trailing_request_bytes() {
     let size = i32::try_from(frame.len() - 4).unwrap();
     frame[..4].copy_from_slice(&size.to_be_bytes());
     client.stream.write_all(&frame).await.unwrap();
-    assert_eq!(client.receive(4, 7).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.receive::<ApiVersionsRequest>(4, 7).await.error_code, ErrorCode::NONE);
 }
 
 #[tokio::test]
@@ -153,11 +121,11 @@ async fn unsupported_api_versions_request_gets_v0_response() {
     let mut bytes = request(4, 9).to_vec();
     bytes[7] = 99;
     client.stream.write_all(&bytes).await.unwrap();
-    let response = client.receive(0, 9).await;
+    let response = client.receive::<ApiVersionsRequest>(0, 9).await;
     assert_eq!(response.error_code, ErrorCode::UNSUPPORTED_VERSION);
     assert_eq!(response.api_keys.len(), 1);
     assert_eq!(response.api_keys[0].max_version, 5);
-    assert_eq!(client.call(4, 10).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.call(4, &api_versions()).await.error_code, ErrorCode::NONE);
 }
 
 #[tokio::test]
@@ -176,8 +144,8 @@ async fn invalid_length_or_unknown_api_closes_connection() {
 async fn enforces_per_ip_connection_limit() {
     let server = Server::start(Limits { max_connections_per_ip: 2, ..Limits::default() });
     let (mut first, mut second) = (server.connect().await, server.connect().await);
-    first.call(3, 1).await;
-    second.call(3, 1).await;
+    first.call(3, &api_versions()).await;
+    second.call(3, &api_versions()).await;
     assert!(server.connect().await.is_closed().await);
     drop(first);
     // The slot is released once the broker detects the disconnect.
@@ -187,7 +155,7 @@ async fn enforces_per_ip_connection_limit() {
         }
     };
     timeout(TIMEOUT, wait).await.unwrap();
-    server.connect().await.call(3, 2).await;
+    server.connect().await.call(3, &api_versions()).await;
 }
 
 #[tokio::test]
@@ -196,13 +164,13 @@ async fn brokers_can_connect_at_client_connection_limit() {
     let server = Server::start(limits);
     let mut clients = [server.connect().await, server.connect().await];
     for client in &mut clients {
-        client.call(3, 1).await;
+        client.call(3, &api_versions()).await;
     }
     assert!(server.connect().await.is_closed().await);
     let mut brokers = Vec::new();
     for _ in 0..3 {
         let mut broker = server.connect_as_broker().await;
-        broker.call(3, 1).await;
+        broker.call(3, &api_versions()).await;
         brokers.push(broker);
     }
     // Broker connections do not use client slots.
@@ -214,7 +182,7 @@ async fn brokers_can_connect_at_client_connection_limit() {
         }
     };
     timeout(TIMEOUT, wait).await.unwrap();
-    server.connect().await.call(3, 2).await;
+    server.connect().await.call(3, &api_versions()).await;
 }
 
 #[tokio::test]
@@ -222,7 +190,7 @@ async fn idle_connections_are_closed() {
     let idle = Duration::from_millis(100);
     let server = Server::start(Limits { max_idle: idle, ..Limits::default() });
     let mut client = server.connect().await;
-    client.call(3, 1).await;
+    client.call(3, &api_versions()).await;
     assert!(client.is_closed().await);
 }
 
@@ -272,7 +240,7 @@ async fn closes_connection_on_stalled_tls_handshake() {
         let address = listen_with_tls(&server.node, encryption(is_optional), &server.stop);
         // Nothing at all, and the beginning of a ClientHello.
         for prefix in [&[][..], &[22, 3, 1, 2, 0, 1]] {
-            let mut client = Client { stream: TcpStream::connect(address).await.unwrap() };
+            let mut client = Client::connect(address, TIMEOUT).await;
             client.stream.write_all(prefix).await.unwrap();
             assert!(client.is_closed().await, "after {prefix:?}, {is_optional}");
         }
@@ -292,12 +260,12 @@ async fn partial_requests_share_memory_budget_without_starving_others() {
     for size in [100, 60_000, 1 << 20] {
         let mut other = server.connect().await;
         other.stream.write_all(&large_request(2, size)).await.unwrap();
-        other.receive(4, 2).await;
+        other.receive::<ApiVersionsRequest>(4, 2).await;
     }
     drop((first, second));
     let mut third = server.connect().await;
     third.stream.write_all(&large).await.unwrap();
-    third.receive(4, 1).await;
+    third.receive::<ApiVersionsRequest>(4, 1).await;
     assert_eq!(server.node.connections.client_memory.used(), 0);
 }
 
@@ -316,7 +284,7 @@ async fn closes_stalled_connection_early_under_memory_pressure() {
     timeout(TIMEOUT, taken).await.unwrap();
     let served = async {
         second.stream.write_all(&large).await.unwrap();
-        second.receive(4, 1).await;
+        second.receive::<ApiVersionsRequest>(4, 1).await;
     };
     timeout(stall, served).await.expect("served before the normal stall timeout");
     assert!(first.is_closed().await);
@@ -339,7 +307,7 @@ async fn applies_backpressure_to_client_that_does_not_read() {
     }
     // The last request may be partial. Every complete request gets a response.
     for _ in 0..sent / one.len() {
-        client.receive(3, 7).await;
+        client.receive::<ApiVersionsRequest>(3, 7).await;
     }
 }
 
@@ -356,8 +324,8 @@ async fn serves_client_among_thousand_idle_connections() {
         idle.push(client);
     }
     let mut client = server.connect().await;
-    for id in 0..100 {
-        assert_eq!(client.call(3, id).await.error_code, ErrorCode::NONE);
+    for _ in 0..100 {
+        assert_eq!(client.call(3, &api_versions()).await.error_code, ErrorCode::NONE);
     }
     assert_eq!(server.node.connections.admission.connections(), 1001);
 }
@@ -366,7 +334,7 @@ async fn serves_client_among_thousand_idle_connections() {
 async fn shutdown_closes_connections_and_listener() {
     let server = Server::start(Limits::default());
     let mut client = server.connect().await;
-    client.call(3, 1).await;
+    client.call(3, &api_versions()).await;
     server.stop.send(true).unwrap();
     assert!(client.is_closed().await);
     let refused = timeout(TIMEOUT, async {
@@ -390,11 +358,9 @@ async fn applies_per_ip_limit_to_clients_on_inter_broker_listener() {
         [(metadata.clone(), true), (metadata, false), (fetch(-1), false), (fetch(2), true)]
     {
         let mut peer = server.connect_as_broker().await;
-        assert_eq!(peer.call(4, 0).await.error_code, ErrorCode::NONE);
+        assert_eq!(peer.call(4, &api_versions()).await.error_code, ErrorCode::NONE);
         peer.stream.write_all(&frame).await.unwrap();
-        let response =
-            timeout(TIMEOUT, peer.frame()).await.expect("broker should respond or disconnect");
-        assert_eq!(response.is_ok(), is_served, "connection {}", open.len());
+        assert_eq!(peer.frame().await.is_ok(), is_served, "connection {}", open.len());
         open.push(peer);
     }
 }

@@ -15,12 +15,11 @@ use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
 use barnabas_server::http::HttpServer;
-use barnabas_server::{Node, api, links};
-use barnabas_wire::api::DescribeConfigsResponse;
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid, encode_request};
+use barnabas_server::{Node, links};
+use barnabas_wire::{ErrorCode, Uuid};
 
 use self::cluster::{Cluster, TOPIC};
-use crate::support::{TIMEOUT, connection, records};
+use crate::support::{LocalClient, TIMEOUT, connection, records};
 
 const LINK: &str = "old";
 /// These groups have different coordinators.
@@ -165,14 +164,10 @@ async fn accepts_steps_only_on_controller_listeners() {
         LinkRequest::Step { name: LINK.into(), revision: 0, now_ms: 0, step: LinkStep::Claim };
     let response = cluster.client.admin(change_request(&step)).await.unwrap();
     assert_eq!(response.responses[0].error_code, ErrorCode::INVALID_CONFIG);
-    let frame = encode_request(4, 1, None, &LinkCall::Controller(step).request()).unwrap();
+    let request = LinkCall::Controller(step).request();
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         let context = connection(Principal::anonymous(), "PLAINTEXT", role);
-        let session = api::service(&cluster.members[0].node).connect(context);
-        let completed = session.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
-        let mut body = Decoder::new(completed.outgoing.unwrap().frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut body, ApiKey::DescribeConfigs, 4).unwrap();
-        let response = DescribeConfigsResponse::decode(&mut body, 4).unwrap();
+        let response = LocalClient::new(&cluster.members[0].node, context).call(4, &request).await;
         assert_eq!(parse_reply::<LinkResponse>(response).is_ok(), role == ListenerRole::Controller);
     }
 }

@@ -1,5 +1,6 @@
 //! Test fixtures: in-process nodes whose metadata is managed by a real controller.
 
+mod client;
 mod connection;
 mod listener;
 mod log;
@@ -10,6 +11,7 @@ mod quorum;
 pub(crate) mod records;
 mod standalone;
 pub(crate) mod usage;
+pub(crate) mod wire;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +22,8 @@ use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::node::{Identity, NodeParts};
 
-pub(crate) use connection::connection;
+pub(crate) use client::Client;
+pub(crate) use connection::{LocalClient, connection, frame};
 pub(crate) use listener::{listen, listen_with_tls};
 pub(crate) use log::Log;
 pub(crate) use member::Member;

@@ -9,7 +9,8 @@ use barnabas_runtime::Clock;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
-use super::server::{Client, Server, TOPIC, fetch};
+use super::server::{Server, TOPIC, fetch};
+use crate::support::Client;
 
 const COMPACTED: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),

@@ -11,7 +11,8 @@ use barnabas_wire::api::{FetchRequest, ListOffsetsRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Client, Server, TOPIC, TOPIC_ID, batch, fetch, produce};
+use super::server::{Server, TOPIC, TOPIC_ID, batch, fetch, produce};
+use crate::support::Client;
 
 fn bytes(partition: &PartitionData) -> Bytes {
     match partition.records.clone() {
@@ -177,7 +178,7 @@ async fn disconnect_cancels_delayed_fetch() {
     while server.node.replicas.partitions.waiters.len().0 == 0 {
         tokio::task::yield_now().await;
     }
-    client.reset();
+    drop(client);
     let gone = async {
         while server.node.replicas.partitions.waiters.len().0 > 0 {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -196,7 +197,7 @@ async fn disconnect_cancels_delayed_fetch_while_reads_are_paused() {
     while server.node.replicas.partitions.waiters.len().0 == 0 {
         tokio::task::yield_now().await;
     }
-    client.reset();
+    drop(client);
     let gone = async {
         while server.node.replicas.partitions.waiters.len().0 > 0 {
             tokio::time::sleep(Duration::from_millis(1)).await;

@@ -13,7 +13,8 @@ use barnabas_wire::api::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::server::{Client, Server, TOPIC, batch, fetch, produce};
+use super::server::{Server, TOPIC, batch, fetch, produce};
+use crate::support::Client;
 
 async fn filled(configs: &[(&str, &str)]) -> (Server, Client, i64) {
     let server = Server::start(1, configs).await;

@@ -3,12 +3,12 @@
 use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_records::{BatchOptions, Batches, Codec, ProducerFields, TimestampType};
 use barnabas_runtime::Clock;
-use barnabas_wire::api::FetchRequest;
-use barnabas_wire::api::ProduceRequest;
+use barnabas_wire::api::{FetchRequest, ProduceRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Client, Server, TOPIC_ID, batch, fetch, produce};
+use super::server::{Server, TOPIC_ID, batch, fetch, produce};
+use crate::support::Client;
 
 fn plain(server: &Server, value: &[u8]) -> Bytes {
     batch(BatchOptions::default(), server.clock.wall_ms(), &[value])

@@ -1,4 +1,4 @@
-//! A broker with one topic, and a client for any API version.
+//! A broker with one topic, and requests for that topic.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,18 +12,16 @@ use barnabas_runtime::{Clock, SystemClock};
 use barnabas_server::Node;
 use barnabas_server::node::{HttpApis, NodeParts};
 use barnabas_storage::RealDisk;
+use barnabas_wire::Uuid;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::api::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
 };
-use barnabas_wire::{Decoder, Message, Request, ResponseHeader, Uuid, encode_request};
 use bytes::Bytes;
 use tempfile::TempDir;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-use crate::support::{Member, Quorum, listen, parts, records};
+use crate::support::{Client, Member, Quorum, TIMEOUT, listen, parts, records};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
@@ -87,64 +85,11 @@ impl Server {
     }
 
     pub(super) async fn connect(&self) -> Client {
-        let stream = TcpStream::connect(self.address).await.unwrap();
-        stream.set_nodelay(true).unwrap();
-        Client { stream, correlation_id: 0 }
+        Client::connect(self.address, TIMEOUT).await
     }
-}
-
-pub(super) struct Client {
-    stream: TcpStream,
-    correlation_id: i32,
 }
 
 impl Client {
-    pub(super) async fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        self.send(version, request).await;
-        self.receive::<R>(version, self.correlation_id).await
-    }
-
-    /// Sends a request without waiting; returns its correlation id.
-    pub(super) async fn send<R: Request>(&mut self, version: i16, request: &R) -> i32 {
-        self.send_while(version, request, async {}).await
-    }
-
-    /// Like [`Self::send`], but runs `meanwhile` after sending half of the frame.
-    pub(super) async fn send_while<R: Request>(
-        &mut self,
-        version: i16,
-        request: &R,
-        meanwhile: impl Future<Output = ()>,
-    ) -> i32 {
-        self.correlation_id += 1;
-        let frame = encode_request(version, self.correlation_id, Some("test"), request).unwrap();
-        let (half, rest) = frame.bytes.split_at(frame.bytes.len() / 2);
-        self.stream.write_all(half).await.unwrap();
-        meanwhile.await;
-        self.stream.write_all(rest).await.unwrap();
-        self.correlation_id
-    }
-
-    pub(super) async fn receive<R: Request>(&mut self, version: i16, id: i32) -> R::Response {
-        let size = self.stream.read_i32().await.unwrap();
-        let mut frame = vec![0; usize::try_from(size).unwrap()];
-        self.stream.read_exact(&mut frame).await.unwrap();
-        let mut decoder = Decoder::new(frame.into());
-        let header = ResponseHeader::decode(&mut decoder, R::KEY, version).unwrap();
-        assert_eq!(header.correlation_id, id);
-        R::Response::decode(&mut decoder, version).unwrap()
-    }
-
-    /// Whether the broker closes the connection without sending more data.
-    pub(super) async fn is_closed(&mut self) -> bool {
-        matches!(self.stream.read(&mut [0]).await, Ok(0) | Err(_))
-    }
-
-    /// Closes the connection.
-    pub(super) fn reset(self) {
-        drop(self.stream);
-    }
-
     pub(super) async fn produce(
         &mut self,
         partition: i32,

@@ -11,9 +11,9 @@ use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
 use super::compaction::{start_cleaner, wait_until};
-use super::server::{Client, Server, TOPIC, batch, produce};
-use crate::support::records;
+use super::server::{Server, TOPIC, batch, produce};
 use crate::support::usage::{measure, tenant};
+use crate::support::{Client, records};
 
 const LIMIT: u64 = 3_000;
 

@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
-use barnabas_net::{BadRequest, ListenerRole, Pending, Session};
+use barnabas_net::ListenerRole;
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_runtime::{Clock, backpressure};
 use barnabas_server::access::Principal;
-use barnabas_server::api;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::{CreateTopicsRequest, FetchRequest, MetadataRequest, ProduceRequest};
-use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
+use barnabas_wire::{ErrorCode, encode_request};
 use bytes::Bytes;
 use futures::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -19,7 +18,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use super::server::{Server, batch, fetch, produce};
-use crate::support::{connection, listen};
+use crate::support::{LocalClient, connection, listen};
 
 async fn set_limits(server: &Server, limits: &[(Limit, u64)]) {
     let principals = ["User:shop.*", "User:ANONYMOUS", "Group:oauth:idp:shop"];
@@ -52,29 +51,14 @@ fn records(server: &Server, bytes: usize) -> Bytes {
     batch(BatchOptions::default(), server.clock.wall_ms(), &[&vec![b'v'; bytes]])
 }
 
-/// A connection without a socket, which is never muted.
-struct User(Box<dyn Session>);
+fn connect_as(server: &Server, name: &str) -> LocalClient {
+    let context = connection(Principal::user(name), "PLAINTEXT", ListenerRole::Broker);
+    LocalClient::new(&server.node, context)
+}
 
-impl User {
-    fn new(server: &Server, name: &str) -> Self {
-        let context = connection(Principal::user(name), "PLAINTEXT", ListenerRole::Broker);
-        Self(api::service(&server.node).connect(context))
-    }
-
-    async fn call<R: Request>(&self, version: i16, request: &R) -> Result<R::Response, BadRequest> {
-        let frame = encode_request(version, 1, None, request)?.bytes.slice(4..);
-        let outgoing = self.0.start(frame)?.await?.outgoing.unwrap();
-        let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, R::KEY, version)?;
-        Ok(R::Response::decode(&mut decoder, version)?)
-    }
-
-    fn start(&self, request: &ProduceRequest) -> Pending {
-        self.0.start(encode_request(9, 1, None, request).unwrap().bytes.slice(4..)).unwrap()
-    }
-
+impl LocalClient {
     async fn is_served(&self) -> bool {
-        self.call(12, &MetadataRequest::default()).await.is_ok()
+        self.try_call(12, &MetadataRequest::default()).await.is_ok()
     }
 }
 
@@ -93,7 +77,7 @@ async fn meters_exactly_what_client_sent_and_received() {
         let mut response = vec![0; stream.read_u32().await.unwrap() as usize];
         received += 4 + stream.read_exact(&mut response).await.unwrap();
     }
-    assert!(User::new(&server, "other").is_served().await);
+    assert!(connect_as(&server, "other").is_served().await);
     assert!(received > 900_000);
     assert_eq!(metric(&server, "received_bytes_total"), sent as f64);
     assert_eq!(metric(&server, "sent_bytes_total"), received as f64);
@@ -108,7 +92,7 @@ async fn series_start_at_zero_and_end_with_tenant() {
         let own = text.lines().filter(|line| line.contains("tenant=\"shop\""));
         own.map(|line| line.ends_with(" 0")).collect()
     };
-    let early = User::new(&server, "shop.a");
+    let early = connect_as(&server, "shop.a");
     for _ in 0..2 {
         assert!(early.is_served().await && values().is_empty());
         assert!(early.0.principal().is_none(), "no request memory is set aside without tenants");
@@ -136,7 +120,7 @@ async fn users_share_produce_rate() {
     let server = start(&[(Limit::SharedProducerByteRate, 600)]).await;
     let request = produce(0, records(&server, 5_000));
     for (name, is_throttled) in [("shop.a", false), ("shop.b", true), ("other", false)] {
-        let response = User::new(&server, name).call(9, &request).await.unwrap();
+        let response = connect_as(&server, name).call(9, &request).await;
         assert_eq!(response.throttle_time_ms > 0, is_throttled, "{name}");
     }
     assert!(metric(&server, "throttle_seconds_total") > 0.0);
@@ -149,26 +133,26 @@ async fn users_share_fetch_rate() {
     let request = fetch(&[(0, 0)], 1, 0);
     let first = server.connect().await.call(13, &request).await;
     assert_eq!((first.responses.len(), first.throttle_time_ms), (1, 0));
-    let second = User::new(&server, "shop.b").call(13, &request).await.unwrap();
+    let second = connect_as(&server, "shop.b").call(13, &request).await;
     assert!(second.responses.is_empty() && second.throttle_time_ms > 0, "{second:?}");
 }
 
 #[tokio::test]
 async fn limits_new_connections_of_clients_only() {
     let server = start(&[(Limit::Connections, 1)]).await;
-    let first = User::new(&server, "shop.a");
+    let first = connect_as(&server, "shop.a");
     assert!(first.is_served().await);
-    assert!(!User::new(&server, "shop.b").is_served().await);
+    assert!(!connect_as(&server, "shop.b").is_served().await);
     assert_eq!(rejections(&server, "connections"), 1.0);
     drop(first);
-    let second = User::new(&server, "shop.b");
+    let second = connect_as(&server, "shop.b");
     assert!(second.is_served().await);
     set_limits(&server, &[(Limit::Connections, 0)]).await;
-    assert!(second.is_served().await && User::new(&server, "other").is_served().await);
-    let (broker, consume) = (User::new(&server, "ANONYMOUS"), fetch(&[(0, 0)], 1, 0));
+    assert!(second.is_served().await && connect_as(&server, "other").is_served().await);
+    let (broker, consume) = (connect_as(&server, "ANONYMOUS"), fetch(&[(0, 0)], 1, 0));
     let replicate = FetchRequest { replica_id: 2, ..consume.clone() };
-    assert!(broker.0.admit().is_ok() && broker.call(13, &replicate).await.is_ok());
-    assert!(broker.call(13, &consume).await.is_err());
+    assert!(broker.0.admit().is_ok() && broker.try_call(13, &replicate).await.is_ok());
+    assert!(broker.try_call(13, &consume).await.is_err());
 }
 
 #[tokio::test]
@@ -227,8 +211,8 @@ async fn reconnecting_escapes_neither_metering_nor_throttling() {
     let server = start(&[(Limit::SharedRequestPercentage, 1)]).await;
     let context = connection(Principal::user("shop.a"), "PLAINTEXT", ListenerRole::Broker);
     let busy = context.busy.clone();
-    let first = User(api::service(&server.node).connect(context));
-    let second = User::new(&server, "shop.a");
+    let first = LocalClient::new(&server.node, context);
+    let second = connect_as(&server, "shop.a");
     assert!(first.is_served().await && second.is_served().await);
     busy.add(Duration::from_secs(7));
     drop(first);
@@ -240,8 +224,8 @@ async fn reconnecting_escapes_neither_metering_nor_throttling() {
 async fn pipelined_produce_above_rate_pauses_connection() {
     let server = Server::start(1, &[("flush.messages", "1")]).await;
     set_limits(&server, &[(Limit::SharedProducerByteRate, 600)]).await;
-    let (user, request) = (User::new(&server, "shop.a"), produce(0, records(&server, 5_000)));
-    let (first, mut second) = (user.start(&request), user.start(&request));
+    let (user, request) = (connect_as(&server, "shop.a"), produce(0, records(&server, 5_000)));
+    let (first, mut second) = (user.start(9, &request), user.start(9, &request));
     let (polled, is_paused) = backpressure::detect(|| second.as_mut().now_or_never());
     assert_eq!(is_paused, polled.is_none());
     let second = if let Some(completed) = polled { completed } else { second.await };
@@ -252,11 +236,11 @@ async fn pipelined_produce_above_rate_pauses_connection() {
 #[tokio::test]
 async fn new_connection_above_rate_waits_for_response_but_loses_nothing() {
     let server = start(&[(Limit::SharedProducerByteRate, 1)]).await;
-    User::new(&server, "shop.a").call(9, &produce(1, records(&server, 100))).await.unwrap();
-    let (late, request) = (User::new(&server, "shop.b"), produce(1, records(&server, 1)));
+    connect_as(&server, "shop.a").call(9, &produce(1, records(&server, 100))).await;
+    let (late, request) = (connect_as(&server, "shop.b"), produce(1, records(&server, 1)));
     let started = tokio::time::Instant::now();
-    let delayed = late.start(&request);
-    assert_eq!(User::new(&server, "shop.c").is_served().now_or_never(), Some(true));
+    let delayed = late.start(9, &request);
+    assert_eq!(connect_as(&server, "shop.c").is_served().now_or_never(), Some(true));
     let mut closing = server.connect().await;
     closing.send(9, &ProduceRequest { acks: 0, ..produce(0, records(&server, 1)) }).await;
     drop(closing);

@@ -7,18 +7,18 @@ use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord, RemoveTopicRecord,
 };
-use barnabas_net::{ListenerRole, Session};
+use barnabas_net::ListenerRole;
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::Dialer;
 use barnabas_security::acl::{AccessRules, SuperUsers};
+use barnabas_server::Node;
 use barnabas_server::access::{Principal, StandardAuthorizer};
 use barnabas_server::node::NodeParts;
-use barnabas_server::{Node, api};
 use barnabas_storage::disk::CrashKind;
 use barnabas_storage::{Disk, SimDisk};
-use barnabas_wire::{Decoder, Message, Request, ResponseHeader, Uuid, encode_request};
+use barnabas_wire::{Request, Uuid};
 
-use crate::support::{Member, Quorum, connection, parts, records};
+use crate::support::{LocalClient, Member, Quorum, connection, parts, records};
 
 pub(super) const NODE: i32 = 1;
 pub(super) const OTHER_NODE: i32 = 2;
@@ -43,7 +43,7 @@ const SETTINGS: [(&str, &str); 6] = [
 pub(super) struct Broker {
     pub node: Arc<Node>,
     pub disk: SimDisk,
-    connection: Box<dyn Session>,
+    connection: LocalClient,
     quorum: Arc<Quorum>,
     member: Member,
 }
@@ -94,7 +94,7 @@ impl Broker {
     fn serve(disk: SimDisk, quorum: Arc<Quorum>, member: Member) -> Self {
         let node = Arc::clone(&member.node);
         let context = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
-        let connection = api::service(&node).connect(context);
+        let connection = LocalClient::new(&node, context);
         Self { node, disk, connection, quorum, member }
     }
 
@@ -150,19 +150,7 @@ impl Broker {
 
     /// Encodes and sends a request, and decodes the response.
     pub(super) async fn call<R: Request>(&self, version: i16, request: &R) -> R::Response {
-        let frame =
-            encode_request(version, 5, Some("app"), request).expect("message should encode");
-        let pending =
-            self.connection.start(frame.bytes.slice(4..)).expect("request should be accepted");
-        let handled = pending.await.expect("request should be handled");
-        let outgoing = handled.outgoing.expect("broker should respond");
-        let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        let header =
-            ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-        assert_eq!(header.correlation_id, 5);
-        let response = R::Response::decode(&mut decoder, version).expect("message should decode");
-        decoder.finish().expect("frame should have no trailing bytes");
-        response
+        self.connection.call(version, request).await
     }
 }
 

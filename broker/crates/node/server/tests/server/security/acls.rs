@@ -11,8 +11,8 @@ use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Authorizer, Operation, ResourceType, StandardAuthorizer};
 use barnabas_server::api::ROUTES;
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, encode_request};
+use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use barnabas_wire::{ApiKey, ErrorCode};
 
 use super::access::{Denial, denial, permissions};
 use super::broker::{Broker, TOPIC, TOPIC_ID};
@@ -91,8 +91,7 @@ async fn revoked_acl_applies_to_idle_partition() {
     let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
     let mut next = FetchRequest { session_epoch: 0, topics, ..FetchRequest::default() };
     let mut fetch = async || {
-        let frame = encode_request(13, 1, None, &next).unwrap();
-        let (_, response) = broker.send::<FetchRequest>(ListenerRole::Broker, 13, frame).await;
+        let response = broker.call(13, &next).await;
         (next.session_id, next.topics) = (response.session_id, Vec::new());
         next.session_epoch += 1;
         response.responses
@@ -117,14 +116,8 @@ async fn revoked_acl_applies_to_implicit_session() {
     let partitions = vec![FetchPartition::default(); 8];
     let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
     let request = FetchRequest { topics, ..FetchRequest::default() };
-    let frame = encode_request(13, 1, None, &request).unwrap();
     let connection = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let fetch = async || {
-        let handled = connection.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
-        let mut decoder = Decoder::new(handled.outgoing.as_ref().unwrap().frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, ApiKey::Fetch, 13).unwrap();
-        FetchResponse::decode(&mut decoder, 13).unwrap().responses[0].partitions[0].error_code
-    };
+    let fetch = async || connection.call(13, &request).await.responses[0].partitions[0].error_code;
     for _ in 0..4 {
         assert_eq!(fetch().await, ErrorCode::NONE);
     }

@@ -6,18 +6,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_metadata::record::MetadataRecord;
-use barnabas_net::{CompletedRequest, ListenerRole, Session};
+use barnabas_net::{CompletedRequest, ListenerRole};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_server::Node;
 use barnabas_server::access::Principal;
 use barnabas_server::node::NodeParts;
-use barnabas_server::{Node, api};
 use barnabas_storage::{Disk, SimDisk};
-use barnabas_wire::{ApiKey, Decoder, Frame, Message, Request, ResponseHeader, Uuid};
+use barnabas_wire::{ApiKey, Request, Uuid};
 use futures::future::BoxFuture;
 
 use super::samples;
-use crate::support::{Member, Quorum, connection, parts, records};
+use crate::support::{LocalClient, Member, Quorum, connection, parts, records};
 
 pub(super) const TOPIC: &str = "t";
 pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
@@ -78,7 +78,7 @@ impl Broker {
     }
 
     /// Opens an anonymous connection.
-    pub(super) fn connect(&self, listener: &str, role: ListenerRole) -> Box<dyn Session> {
+    pub(super) fn connect(&self, listener: &str, role: ListenerRole) -> LocalClient {
         self.connect_as(Principal::anonymous(), listener, role)
     }
 
@@ -88,34 +88,24 @@ impl Broker {
         principal: Principal,
         listener: &str,
         role: ListenerRole,
-    ) -> Box<dyn Session> {
-        api::service(&self.member.node).connect(connection(principal, listener, role))
+    ) -> LocalClient {
+        LocalClient::new(&self.member.node, connection(principal, listener, role))
     }
 
-    /// Sends an API's sample request. Returns the handler's result and the decoded response.
-    pub(super) async fn call<R: Request>(
+    /// Sends a request on a new client connection.
+    pub(super) async fn call<R: Request>(&self, version: i16, request: &R) -> R::Response {
+        self.connect("PLAINTEXT", ListenerRole::Broker).call(version, request).await
+    }
+
+    /// Sends an API's sample request on a new connection.
+    pub(super) async fn sample<R: Request>(
         &self,
         role: ListenerRole,
         version: i16,
-    ) -> (CompletedRequest, R::Response) {
-        self.send::<R>(role, version, samples::frame(R::KEY, version)).await
-    }
-
-    /// Like [`Self::call`], for any request frame.
-    pub(super) async fn send<R: Request>(
-        &self,
-        role: ListenerRole,
-        version: i16,
-        frame: Frame,
-    ) -> (CompletedRequest, R::Response) {
-        let session = self.connect("PLAINTEXT", role);
-        let pending = session.start(frame.bytes.slice(4..)).expect("request should be accepted");
-        let handled = pending.await.expect("request should be handled");
-        let outgoing = handled.outgoing.as_ref().expect("broker should respond");
-        let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-        let response = R::Response::decode(&mut decoder, version).expect("message should decode");
-        (handled, response)
+    ) -> (R::Response, CompletedRequest) {
+        let frame = samples::frame(R::KEY, version).bytes.slice(4..);
+        let client = self.connect("PLAINTEXT", role);
+        client.exchange::<R>(version, frame).await.expect("request should be handled")
     }
 
     /// Returns the pretty-printed response to an API's sample request.
@@ -128,8 +118,8 @@ impl Broker {
         macro_rules! visit {
             ($($request:ident)*) => {$(
                 if key == <barnabas_wire::api::$request as Request>::KEY {
-                    let (_, response) =
-                        self.call::<barnabas_wire::api::$request>(role, version).await;
+                    let (response, _) =
+                        self.sample::<barnabas_wire::api::$request>(role, version).await;
                     return text(&response);
                 }
             )*};

@@ -8,7 +8,7 @@ use aws_lc_rs::{digest, hmac};
 use barnabas_metadata::image::AclsImage;
 use barnabas_metadata::tenant::Tenant;
 use barnabas_net::ListenerRole;
-use barnabas_security::sasl::{Mechanism, ScramMechanism};
+use barnabas_security::sasl::ScramMechanism;
 use barnabas_server::access::{
     Authorizer, DelegationTokens, Operation, Principal, Requester, Resource, ResourceType,
 };
@@ -23,7 +23,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::broker::Broker;
-use super::sasl::{Client, SaslFixture};
+use super::sasl::SaslFixture;
+use crate::support::LocalClient;
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
@@ -70,7 +71,7 @@ async fn call<R: Request>(
     request: &R,
 ) -> R::Response {
     let connection = broker.connect_as(principal.clone(), "SSL", ListenerRole::Broker);
-    Client::from_session(connection).call(version, request).await.expect("broker should respond").0
+    connection.call(version, request).await
 }
 
 fn token_for(owner: &str) -> CreateDelegationTokenRequest {
@@ -195,17 +196,17 @@ async fn tokens_are_disabled_without_secret_key() {
 }
 
 /// Authenticates like Apache Kafka's ScramLoginModule with `tokenauth="true"`.
-async fn authenticate(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuthenticateResponse {
+async fn authenticate(
+    client: &LocalClient,
+    id: &str,
+    hmac: &SecretBytes,
+) -> SaslAuthenticateResponse {
     let mechanism = ScramMechanism::Sha256;
     let handshake = SaslHandshakeRequest { mechanism: mechanism.name().to_owned() };
-    client.call(1, &handshake).await.expect("mechanism should be enabled");
+    client.call(1, &handshake).await;
     let send = async |message: String| {
         let auth_bytes = SecretBytes(message.into());
-        client
-            .call(2, &SaslAuthenticateRequest { auth_bytes })
-            .await
-            .expect("broker should respond")
-            .0
+        client.call(2, &SaslAuthenticateRequest { auth_bytes }).await
     };
     let bare = format!("n={id},r=client,tokenauth=true");
     let first = send(format!("n,,{bare}")).await;
@@ -234,12 +235,9 @@ async fn authenticate(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuth
 
 async fn token_of_alice(fixture: &SaslFixture) -> CreateDelegationTokenResponse {
     let client = fixture.connect();
-    client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("authentication should succeed");
+    client.log_in().await;
     let request = CreateDelegationTokenRequest::default();
-    let (token, _) = client.call(3, &request).await.expect("broker should respond");
+    let token = client.call(3, &request).await;
     assert_eq!(token.error_code, ErrorCode::NONE);
     token
 }
@@ -257,7 +255,7 @@ async fn authenticates_as_token_owner_until_expiry() {
     let checked =
         std::mem::take(&mut *fixture.recorder.0.lock().expect("lock should not be poisoned"));
     assert_eq!(checked.last().map(String::as_str), Some("User:alice"));
-    let (another, _) = client.call(3, &token_for("alice")).await.expect("broker should respond");
+    let another = client.call(3, &token_for("alice")).await;
     assert_eq!(another.error_code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     fixture.clock.0.store(DAY_MS + 1, Ordering::Relaxed);
     client.work().await.expect_err("session should have expired");
@@ -278,13 +276,10 @@ async fn rejects_invalid_and_expired_tokens() {
     // A user name is not a valid token ID.
     assert_eq!(rejected("alice", &token.hmac).await, wrong);
     let owner = fixture.connect();
-    owner
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("authentication should succeed");
+    owner.log_in().await;
     let hmac = token.hmac.clone();
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
-    let (response, _) = owner.call(2, &expiry).await.expect("broker should respond");
+    let response = owner.call(2, &expiry).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(rejected(&token.token_id, &token.hmac).await, wrong);
 }

@@ -11,28 +11,27 @@ use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
 use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_quorum::QuorumView;
 use barnabas_security::acl::{AccessRules, SuperUsers};
+use barnabas_server::Node;
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
 use barnabas_server::controller_link::{
     ControllerLink, ControllerScope, ControllerUnavailable, ForwardOutcome, QuorumState,
 };
-use barnabas_server::{Node, api};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::envelope::DefaultPrincipalData;
 use barnabas_wire::api::{
     BrokerHeartbeatRequest, CreateTopicsRequest, EnvelopeRequest, MetadataRequest,
 };
-use barnabas_wire::{
-    ApiKey, Decoder, ErrorCode, Message, Request, ResponseHeader, SecretBytes, Uuid, encode_request,
-};
+use barnabas_wire::{ApiKey, ErrorCode, SecretBytes, Uuid};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::broker::Broker;
 use super::charges::RecordingQuotas;
-use crate::support::{Log, connection, parts, records};
+use crate::support::{LocalClient, Log, connection, frame, parts, records};
 
 const CLIENT_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
+const NODE_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
 /// A version whose response includes topic IDs and partition counts.
 const VERSION: i16 = 7;
 
@@ -112,8 +111,8 @@ impl ControllerLink for MockLink {
         _: Instant,
     ) -> BoxFuture<'_, ForwardOutcome> {
         Box::pin(async move {
-            let node = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
-            let response = call(&self.controller, node, 0, &envelope).await;
+            let node = connect(&self.controller, ListenerRole::Controller, "broker", NODE_IP);
+            let response = node.call(0, &envelope).await;
             assert_eq!(response.error_code, ErrorCode::NONE);
             if self.loses_next.swap(false, Ordering::Relaxed) {
                 return ForwardOutcome::Unknown;
@@ -142,29 +141,14 @@ impl ControllerLink for MockLink {
     }
 }
 
-/// Sends a request on a new connection of `user`.
-async fn call<R: Request>(
-    node: &Arc<Node>,
-    (role, user, address): (ListenerRole, &str, IpAddr),
-    version: i16,
-    request: &R,
-) -> R::Response {
-    let session = api::service(node).connect(ConnectionContext {
+/// Opens a connection of `user` from `address`.
+fn connect(node: &Arc<Node>, role: ListenerRole, user: &str, address: IpAddr) -> LocalClient {
+    let context = ConnectionContext {
         is_internal: role == ListenerRole::Controller,
         peer: SocketAddr::from((address, 4711)),
         ..connection(Principal::user(user), "PLAINTEXT", role)
-    });
-    let handled = session.start(frame(version, request)).expect("request should be accepted").await;
-    let outgoing =
-        handled.expect("request should be handled").outgoing.expect("broker should respond");
-    let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-    R::Response::decode(&mut decoder, version).expect("message should decode")
-}
-
-fn frame<R: Request>(version: i16, request: &R) -> Bytes {
-    let frame = encode_request(version, 5, Some("app"), request).expect("message should encode");
-    frame.bytes.slice(4..)
+    };
+    LocalClient::new(node, context)
 }
 
 fn creation(topic: &str) -> CreateTopicsRequest {
@@ -178,8 +162,8 @@ fn creation(topic: &str) -> CreateTopicsRequest {
 }
 
 async fn create(node: &Arc<Node>, user: &str, address: IpAddr, topic: &str) -> ErrorCode {
-    let client = (ListenerRole::Broker, user, address);
-    call(node, client, VERSION, &creation(topic)).await.topics[0].error_code
+    let client = connect(node, ListenerRole::Broker, user, address);
+    client.call(VERSION, &creation(topic)).await.topics[0].error_code
 }
 
 #[tokio::test]
@@ -220,14 +204,9 @@ async fn forwarded_request_is_charged_for_its_own_time_only() {
     let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
     // Simulate earlier work for other users on the same connection.
     connection.busy.measure(|| std::thread::sleep(Duration::from_millis(100)));
-    let session = api::service(controller.node()).connect(connection);
+    let session = LocalClient::new(controller.node(), connection);
     let started = Instant::now();
-    let request = frame(0, &envelope(frame(VERSION, &creation("new"))));
-    session
-        .start(request)
-        .expect("request should be accepted")
-        .await
-        .expect("request should be handled");
+    session.call(0, &envelope(frame(VERSION, &creation("new")))).await;
     assert_eq!(charges.users(), ["ann"]);
     let time = charges.times()[0];
     assert!(!time.is_zero() && time <= started.elapsed(), "{time:?}");
@@ -240,9 +219,7 @@ async fn forwards_groups() {
     for (group, expected) in [("oauth:p:b", false), ("oauth:p:a", true)] {
         let principal = Principal::user("bob").with_groups([group.to_owned()]);
         let client = connection(principal, "PLAINTEXT", ListenerRole::Broker);
-        let session = api::service(&broker).connect(client);
-        let pending = session.start(frame(VERSION, &creation("new")));
-        pending.expect("request should be accepted").await.expect("request should be handled");
+        LocalClient::new(&broker, client).call(VERSION, &creation("new")).await;
         let exists = controller.node().cluster.image.load().topics.by_name("new").is_some();
         assert_eq!(exists, expected, "{group}");
     }
@@ -267,8 +244,8 @@ fn envelope(request_data: Bytes) -> EnvelopeRequest {
 async fn rejects_invalid_envelopes_like_apache_kafka() {
     let controller = controller().await;
     let send = async |user: &str, envelope: EnvelopeRequest| {
-        let sender = (ListenerRole::Controller, user, CLIENT_IP);
-        let response = call(controller.node(), sender, 0, &envelope).await;
+        let sender = connect(controller.node(), ListenerRole::Controller, user, CLIENT_IP);
+        let response = sender.call(0, &envelope).await;
         assert_eq!(response.response_data.is_some(), response.error_code == ErrorCode::NONE);
         response.error_code
     };
@@ -316,8 +293,8 @@ async fn rejects_invalid_envelopes_like_apache_kafka() {
 async fn node_has_only_its_own_permissions() {
     let controller = controller().await;
     for user in ["ann", "broker"] {
-        let sender = (ListenerRole::Controller, user, CLIENT_IP);
-        let response = call(controller.node(), sender, VERSION, &creation("other")).await;
+        let sender = connect(controller.node(), ListenerRole::Controller, user, CLIENT_IP);
+        let response = sender.call(VERSION, &creation("other")).await;
         assert_eq!(response.topics[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "{user}");
     }
 }
@@ -328,6 +305,6 @@ async fn controller_returns_not_controller_until_acls_are_loaded() {
     node.security.authorizer = deny_by_default();
     let node = Arc::new(node);
     let envelope = EnvelopeRequest::default();
-    let broker = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
-    assert_eq!(call(&node, broker, 0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);
+    let broker = connect(&node, ListenerRole::Controller, "broker", NODE_IP);
+    assert_eq!(broker.call(0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);
 }

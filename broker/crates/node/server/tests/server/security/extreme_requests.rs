@@ -9,11 +9,11 @@ use barnabas_metadata::record::{MetadataRecord, RegisterBrokerRecord};
 use barnabas_net::ListenerRole;
 use barnabas_server::api::ROUTES;
 use barnabas_wire::api::ApiVersionsRequest;
-use barnabas_wire::{ApiKey, Arbitrary, Request, Source, Uuid, Vocabulary, encode_request};
+use barnabas_wire::{ApiKey, Arbitrary, Request, Source, Uuid, Vocabulary};
 use tokio::time::timeout;
 
 use super::broker::{Broker, DIR_ID, NODE, TOPIC, TOPIC_ID};
-use crate::support::{TIMEOUT, records};
+use crate::support::{TIMEOUT, frame, records};
 
 /// Number of requests per API version.
 const REQUESTS: usize = 6;
@@ -60,7 +60,7 @@ async fn check<R: Request + Arbitrary + Debug>() -> usize {
         }
     }
     assert!(!broker.has_panicked(), "{}: a task of the broker has panicked", R::KEY);
-    broker.call::<ApiVersionsRequest>(ListenerRole::Broker, 4).await;
+    broker.sample::<ApiVersionsRequest>(ListenerRole::Broker, 4).await;
     responses
 }
 
@@ -71,10 +71,8 @@ async fn gets_response<R: Request + Debug>(
     version: i16,
     request: &R,
 ) -> bool {
-    let frame =
-        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
     let session = broker.connect("PLAINTEXT", role);
-    let Ok(pending) = session.start(frame.slice(4..)) else { return false };
+    let Ok(pending) = session.0.start(frame(version, request)) else { return false };
     if matches!(R::KEY, ApiKey::Fetch | ApiKey::ShareFetch) {
         return timeout(WAIT, pending).await.is_ok_and(|response| response.is_ok());
     }

@@ -13,7 +13,7 @@ use barnabas_http_api::{
     ForwardError, Method, header,
 };
 use barnabas_metadata::tenant::{Limit, Tenant};
-use barnabas_net::{ListenerConfig, ListenerRole, Session, bind};
+use barnabas_net::{ListenerConfig, ListenerRole, bind};
 use barnabas_runtime::network::{Dialer, SocketBuffers, TcpDialer, TcpNetwork};
 use barnabas_server::Node;
 use barnabas_server::access::{
@@ -22,8 +22,8 @@ use barnabas_server::access::{
 use barnabas_server::config::{BrokerConfig, Settings};
 use barnabas_server::http_api::HttpListeners;
 use barnabas_server::node::{HttpApis, Identity, NodeParts};
-use barnabas_wire::api::EnvelopeResponse;
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid};
+use barnabas_wire::api::EnvelopeRequest;
+use barnabas_wire::{ErrorCode, Uuid};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -32,7 +32,7 @@ use tokio::time::timeout;
 
 use super::broker::Broker;
 use super::envelope::{deny_by_default, grant};
-use crate::support::{Member, Quorum, TIMEOUT, listen, parts, records};
+use crate::support::{LocalClient, Member, Quorum, TIMEOUT, listen, parts, records, wire};
 
 const KIND: ApiKind = ApiKind::RestProxy;
 const CONFIG: &str = "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\n\
@@ -219,12 +219,11 @@ async fn authorizes_submitted_requests_as_the_connection() {
 }
 
 /// Returns `None` if the broker closes the connection.
-async fn delegate(session: &dyn Session, caller: &Caller) -> Option<ErrorCode> {
+async fn delegate(client: &LocalClient, caller: &Caller) -> Option<ErrorCode> {
     let frame = EnvelopePayload::Delegate.into_frame(caller).unwrap();
-    let completed = session.start(frame.slice(4..)).ok()?.await.unwrap();
-    let mut body = Decoder::new(completed.outgoing.unwrap().frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut body, ApiKey::Envelope, 0).unwrap();
-    Some(EnvelopeResponse::decode(&mut body, 0).unwrap().error_code)
+    let id = i32::from_be_bytes(frame[8..12].try_into().unwrap());
+    let outgoing = client.0.start(frame.slice(4..)).ok()?.await.unwrap().outgoing.unwrap();
+    Some(wire::decode::<EnvelopeRequest>(0, id, outgoing.frame.bytes.slice(4..)).error_code)
 }
 
 #[tokio::test]
@@ -243,9 +242,9 @@ async fn accepts_one_delegation_from_brokers_only() {
         });
         let broker = broker.await;
         let session = broker.connect_as(Principal::user(user), listener, ListenerRole::Broker);
-        assert_eq!(delegate(&*session, &caller("broker", 9)).await, expected, "{user} {listener}");
-        assert_eq!(session.is_delegated(), expected == Some(ErrorCode::NONE));
-        assert_ne!(delegate(&*session, &caller("admin", 9)).await, Some(ErrorCode::NONE));
+        assert_eq!(delegate(&session, &caller("broker", 9)).await, expected, "{user} {listener}");
+        assert_eq!(session.0.is_delegated(), expected == Some(ErrorCode::NONE));
+        assert_ne!(delegate(&session, &caller("admin", 9)).await, Some(ErrorCode::NONE));
     }
 }
 

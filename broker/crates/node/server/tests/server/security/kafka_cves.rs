@@ -5,14 +5,13 @@ use std::sync::Arc;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{AclsImage, Delta, Provenance};
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
-use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{
     Authorizer, Operation, Principal, Requester, Resource, ResourceType, StandardAuthorizer,
 };
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, ReplicaState};
 use barnabas_wire::api::{FetchRequest, InitProducerIdRequest};
-use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, Uuid, encode_request};
+use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, TOPIC, TOPIC_ID};
 
@@ -54,21 +53,6 @@ fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
     authorizer
 }
 
-async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
-    let frame =
-        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
-    let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let handled = session
-        .start(frame.slice(4..))
-        .expect("request should be accepted")
-        .await
-        .expect("request should be handled");
-    let outgoing = handled.outgoing.expect("broker should respond");
-    let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-    R::Response::decode(&mut decoder, version).expect("message should decode")
-}
-
 /// CVE-2018-1288: a follower's fetch reports to the leader what is replicated.
 #[tokio::test]
 async fn read_permission_does_not_allow_follower_fetch() {
@@ -88,7 +72,7 @@ async fn read_permission_does_not_allow_follower_fetch() {
             } else {
                 request.replica_state = ReplicaState { replica_id: replica, replica_epoch: 1 };
             }
-            let response = call(&broker, version, &request).await;
+            let response = broker.call(version, &request).await;
             let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
             let codes: Vec<ErrorCode> = partitions.map(|partition| partition.error_code).collect();
             assert_eq!(codes, [expected], "{version}, {replica}");
@@ -109,7 +93,7 @@ async fn transactional_id_requires_its_own_acl() {
         transaction_timeout_ms: 1000,
         ..InitProducerIdRequest::default()
     };
-    let response = call(&broker, 4, &request).await;
+    let response = broker.call(4, &request).await;
     assert_eq!(response.error_code, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }
 

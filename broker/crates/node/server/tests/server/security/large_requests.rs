@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use barnabas_metadata::image::AclsImage;
 use barnabas_net::ListenerRole;
 use barnabas_server::access::{Authorizer, Operation, Requester, Resource, ResourceType};
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -14,7 +15,6 @@ use barnabas_wire::api::list_config_resources::ListConfigResourcesRequest;
 use barnabas_wire::api::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
-use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 
 use super::broker::{Broker, TOPIC};
 
@@ -41,18 +41,6 @@ impl Authorizer for CountingAuthorizer {
     fn apply(&self, _: &AclsImage) {}
 }
 
-async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
-    let frame =
-        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
-    let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let pending = session.start(frame.slice(4..)).expect("request should be accepted");
-    let outgoing =
-        pending.await.expect("request should be handled").outgoing.expect("broker should respond");
-    let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-    R::Response::decode(&mut decoder, version).expect("message should decode")
-}
-
 #[tokio::test]
 async fn denies_all_partitions_with_one_check() {
     let authorizer = Arc::new(CountingAuthorizer::default());
@@ -66,7 +54,7 @@ async fn denies_all_partitions_with_one_check() {
     });
     let topic = DeleteRecordsTopic { name: TOPIC.into(), partitions: partitions.collect() };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 1_000 };
-    let deleted = call(&broker, 2, &request).await;
+    let deleted = broker.call(2, &request).await;
     let codes = deleted.topics[0].partitions.iter().map(|partition| partition.error_code);
     assert!(codes.eq(denied.iter().copied()));
     assert_eq!(authorizer.0.swap(0, Ordering::Relaxed), 1);
@@ -75,7 +63,7 @@ async fn denies_all_partitions_with_one_check() {
     let partitions = vec![ListOffsetsPartition::default(); MANY as usize];
     let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
-    let listed = call(&broker, 7, &request).await;
+    let listed = broker.call(7, &request).await;
     let codes = listed.topics[0].partitions.iter().map(|partition| partition.error_code);
     assert!(codes.eq(denied));
     assert_eq!(authorizer.0.swap(0, Ordering::Relaxed), 1);
@@ -86,7 +74,7 @@ async fn deduplicates_config_resource_types() {
     const TOPICS: i8 = 2;
     let broker = Broker::start(|_| {}).await;
     let request = ListConfigResourcesRequest { resource_types: vec![TOPICS; MANY as usize] };
-    let listed = call(&broker, 1, &request).await.config_resources;
+    let listed = broker.call(1, &request).await.config_resources;
     let names: Vec<&str> = listed.iter().map(|resource| resource.resource_name.as_str()).collect();
     assert_eq!(names, [TOPIC]);
 }
@@ -96,8 +84,5 @@ async fn oversized_describe_request_closes_connection() {
     let broker = Broker::start(|_| {}).await;
     let groups = vec!["g".repeat(32_000); 530];
     let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
-    let frame = encode_request(5, 5, Some("app"), &request).expect("message should encode").bytes;
-    let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let pending = session.start(frame.slice(4..)).expect("request should be accepted");
-    assert!(pending.await.is_err());
+    assert!(broker.connect("PLAINTEXT", ListenerRole::Broker).start(5, &request).await.is_err());
 }

@@ -8,14 +8,14 @@ use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{
     Principal, QuotaHandles, Quotas, Requester, StandardAuthorizer, Usage,
 };
-use barnabas_server::api::{self, ROUTES};
+use barnabas_server::api::ROUTES;
 use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{ApiKey, Decoder, Encoder, Frame, Message, Request, encode_request};
 
 use super::broker::Broker;
 use super::charges::RecordingQuotas;
 use super::samples;
-use crate::support::connection;
+use crate::support::{LocalClient, connection};
 
 const THROTTLE_MS: i32 = 1_234;
 
@@ -51,7 +51,7 @@ where
     let mut throttled = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for version in route.versions().iter().filter(|_| route.is_served_on(role)) {
-            let (handled, response) = broker.call::<R>(role, version).await;
+            let (response, handled) = broker.sample::<R>(role, version).await;
             let throttle_ms = if role == ListenerRole::Broker { THROTTLE_MS } else { 0 };
             let throttle = Duration::from_millis(throttle_ms.unsigned_abs().into());
             assert_eq!(handled.throttle, throttle, "{} {version}", R::KEY);
@@ -81,14 +81,14 @@ async fn follower_fetch_time_is_not_charged_to_next_request() {
     let broker = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
     let busy = connection.busy.clone();
-    let session = api::service(broker.node()).connect(connection);
+    let session = LocalClient::new(broker.node(), connection);
     let follower = FetchRequest { replica_id: 2, ..FetchRequest::default() };
     let fetch = encode_request(13, 1, None, &follower).unwrap();
     let metadata = encode_request(12, 2, None, &MetadataRequest::default()).unwrap();
     for first in [&fetch, &metadata] {
         busy.measure(|| std::thread::sleep(WORK));
         for frame in [first, &metadata] {
-            session.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
+            session.0.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
         }
     }
     let charged: Vec<_> = charges.times().iter().map(|time| *time >= WORK).collect();
@@ -112,11 +112,11 @@ const INTER_BROKER_APIS: [(ApiKey, i16); 11] = [
 
 /// Whether a request on the inter-broker listener is throttled.
 async fn is_throttled_internally(broker: &Broker, frame: Frame) -> bool {
-    let session = api::service(broker.node()).connect(ConnectionContext {
-        is_internal: true,
-        ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)
-    });
-    let response = session.start(frame.bytes.slice(4..)).expect("request should be accepted").await;
+    let context = connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker);
+    let client =
+        LocalClient::new(broker.node(), ConnectionContext { is_internal: true, ..context });
+    let response =
+        client.0.start(frame.bytes.slice(4..)).expect("request should be accepted").await;
     !response.expect("broker should respond").throttle.is_zero()
 }
 

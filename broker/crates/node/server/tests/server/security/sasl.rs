@@ -9,7 +9,7 @@ use std::time::Duration;
 use barnabas_client::Credentials;
 use barnabas_metadata::image::AclsImage;
 use barnabas_metadata::record::{MetadataRecord, UserScramCredentialRecord};
-use barnabas_net::{BadRequest, ListenerRole, Session};
+use barnabas_net::{BadRequest, ListenerRole};
 use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_runtime::{Clock, Machine};
 use barnabas_security::sasl::{
@@ -21,14 +21,13 @@ use barnabas_wire::api::{
     ApiVersionsRequest, BrokerHeartbeatRequest, ListGroupsRequest, SaslAuthenticateRequest,
     SaslAuthenticateResponse, SaslHandshakeRequest,
 };
-use barnabas_wire::{
-    Decoder, ErrorCode, Message, Request, ResponseHeader, SecretBytes, encode_request,
-};
+use barnabas_wire::{ErrorCode, SecretBytes};
 use bytes::Bytes;
 use tokio::time::{Instant, timeout};
 
 use super::broker::Broker;
 use super::charges::RecordingQuotas;
+use crate::support::LocalClient;
 
 const CONFIG: &str = r#"
 process.roles=broker,controller
@@ -131,8 +130,8 @@ impl SaslFixture {
         Self { broker: broker.await, clock, recorder, charges }
     }
 
-    pub(super) fn connect(&self) -> Client {
-        Client(self.broker.connect("CLIENTS", ListenerRole::Broker))
+    pub(super) fn connect(&self) -> LocalClient {
+        self.broker.connect("CLIENTS", ListenerRole::Broker)
     }
 
     /// Asserts the value of the failed-authentication metric.
@@ -157,36 +156,18 @@ fn credential(mechanism: ScramMechanism) -> MetadataRecord {
     })
 }
 
-pub(super) struct Client(Box<dyn Session>);
-
-impl Client {
+impl LocalClient {
     /// Returns the response and whether the broker closes the connection after it.
     async fn send(&self, frame: Bytes) -> Result<(Option<Bytes>, bool), BadRequest> {
         let handled = self.0.start(frame)?.await?;
         Ok((handled.outgoing.map(|it| it.frame.bytes.slice(4..)), handled.close_connection))
     }
 
-    pub(super) async fn call<R: Request>(
-        &self,
-        version: i16,
-        request: &R,
-    ) -> Result<(R::Response, bool), BadRequest> {
-        let frame = encode_request(version, 5, Some("app"), request)?.bytes.slice(4..);
-        let (response, closes) = self.send(frame).await?;
-        let mut decoder = Decoder::new(response.expect("broker should respond"));
-        ResponseHeader::decode(&mut decoder, R::KEY, version)?;
-        Ok((R::Response::decode(&mut decoder, version)?, closes))
-    }
-
     async fn handshake(&self, mechanism: Mechanism) -> Result<ErrorCode, BadRequest> {
         let mechanism = mechanism.name().to_owned();
-        let (response, _) = self.call(1, &SaslHandshakeRequest { mechanism }).await?;
+        let (response, _) = self.try_call(1, &SaslHandshakeRequest { mechanism }).await?;
         assert_eq!(response.mechanisms, ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]);
         Ok(response.error_code)
-    }
-
-    pub(super) fn from_session(connection: Box<dyn Session>) -> Self {
-        Self(connection)
     }
 
     pub(super) async fn authenticate(
@@ -201,7 +182,8 @@ impl Client {
         let (mut message, mut proof) = login.begin("nonce".to_owned());
         loop {
             let auth_bytes = SecretBytes(message.into());
-            let (response, closes) = self.call(2, &SaslAuthenticateRequest { auth_bytes }).await?;
+            let (response, closes) =
+                self.try_call(2, &SaslAuthenticateRequest { auth_bytes }).await?;
             if response.error_code != ErrorCode::NONE {
                 return Ok((response, closes));
             }
@@ -212,8 +194,14 @@ impl Client {
         }
     }
 
+    /// Authenticates as `alice` with PLAIN.
+    pub(super) async fn log_in(&self) -> SaslAuthenticateResponse {
+        let result = self.authenticate(Mechanism::Plain, "alice", "pencil").await;
+        result.expect("authentication should succeed").0
+    }
+
     pub(super) async fn work(&self) -> Result<(), BadRequest> {
-        self.call(4, &ListGroupsRequest::default()).await.map(|_| ())
+        self.try_call(4, &ListGroupsRequest::default()).await.map(|_| ())
     }
 }
 
@@ -222,10 +210,7 @@ async fn authenticates_with_each_mechanism() {
     let fixture = SaslFixture::new("").await;
     for mechanism in Mechanism::WITH_PASSWORD {
         let client = fixture.connect();
-        client
-            .call(0, &ApiVersionsRequest::default())
-            .await
-            .expect("ApiVersions should be allowed before authentication");
+        client.call(0, &ApiVersionsRequest::default()).await;
         let (response, closes) = client
             .authenticate(mechanism, "alice", "pencil")
             .await
@@ -243,14 +228,8 @@ async fn authenticates_with_each_mechanism() {
 async fn authentication_is_not_charged_to_anonymous_quota() {
     let fixture = SaslFixture::new("").await;
     let client = fixture.connect();
-    client
-        .call(0, &ApiVersionsRequest::default())
-        .await
-        .expect("ApiVersions should be allowed before authentication");
-    client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("authentication should succeed");
+    client.call(0, &ApiVersionsRequest::default()).await;
+    client.log_in().await;
     client.work().await.expect("request should be accepted");
     assert_eq!(fixture.charges.users(), ["alice"]);
 }
@@ -264,17 +243,15 @@ async fn broker_authenticates_to_controller_with_scram() {
         panic!("expected fixed credentials: {login:?}")
     };
     let controller = SaslFixture::new(CONTROLLER).await;
-    let client =
-        Client::from_session(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
+    let client = controller.broker.connect("CONTROLLER", ListenerRole::Controller);
     let heartbeat = BrokerHeartbeatRequest::default();
-    let unauthenticated =
-        Client::from_session(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
-    assert!(unauthenticated.call(0, &heartbeat).await.is_err());
+    let unauthenticated = controller.broker.connect("CONTROLLER", ListenerRole::Controller);
+    assert!(unauthenticated.try_call(0, &heartbeat).await.is_err());
     let (user, password) = (&login.user, login.password.reveal());
     let (response, _) =
         client.authenticate(login.mechanism, user, password).await.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::NONE);
-    client.call(0, &heartbeat).await.expect("request should be accepted");
+    client.try_call(0, &heartbeat).await.expect("request should be accepted");
     let principals =
         controller.recorder.0.lock().expect("lock should not be poisoned").first().cloned();
     assert_eq!(principals.as_deref(), Some("User:alice"));
@@ -334,7 +311,7 @@ async fn invalid_first_message_error_matches_kafka() {
         let client = fixture.connect();
         client.handshake(mechanism).await.expect("mechanism should be enabled");
         let auth_bytes = SecretBytes(Bytes::from_static(message.as_bytes()));
-        let result = client.call(2, &SaslAuthenticateRequest { auth_bytes }).await;
+        let result = client.try_call(2, &SaslAuthenticateRequest { auth_bytes }).await;
         let (response, closes) = result.expect("broker should respond");
         assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{message}");
         assert_eq!((response.error_message.as_deref(), closes), (Some(expected), true));
@@ -348,7 +325,7 @@ async fn unexpected_request_aborts_authentication() {
     let client = fixture.connect();
     client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (response, closes) = client.call(1, &again).await.expect("broker should respond");
+    let (response, closes) = client.try_call(1, &again).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), rejected);
     let late =
         timeout(Duration::from_secs(9), client.authenticate(Mechanism::Plain, "alice", "pencil"));
@@ -356,7 +333,7 @@ async fn unexpected_request_aborts_authentication() {
     let client = fixture.connect();
     client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     let (response, closes) =
-        client.call(0, &ApiVersionsRequest::default()).await.expect("broker should respond");
+        client.try_call(0, &ApiVersionsRequest::default()).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), rejected);
     fixture.assert_failures(2);
 }
@@ -368,28 +345,25 @@ async fn rejects_requests_in_wrong_sasl_state() {
     assert_eq!(client.0.max_frame_bytes(), 1000);
     assert!(client.work().await.is_err());
     let auth_bytes = SecretBytes(Bytes::from_static(b"\0alice\0pencil"));
-    let early = fixture.connect().call(2, &SaslAuthenticateRequest { auth_bytes }).await;
+    let early = fixture.connect().try_call(2, &SaslAuthenticateRequest { auth_bytes }).await;
     assert!(early.is_err(), "no mechanism was chosen");
     let client = fixture.connect();
     client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     assert!(client.work().await.is_err());
     let client = fixture.connect();
     let unknown = SaslHandshakeRequest { mechanism: "GSSAPI".to_owned() };
-    let (response, closes) = client.call(1, &unknown).await.expect("broker should respond");
+    let (response, closes) = client.try_call(1, &unknown).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), (ErrorCode::UNSUPPORTED_SASL_MECHANISM, true));
     fixture.assert_failures(1);
     let client = fixture.connect();
-    client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("authentication should succeed");
+    client.log_in().await;
     assert_eq!(client.0.max_frame_bytes(), usize::MAX);
     // Re-authentication is disabled, because sessions do not expire.
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (response, _) = client.call(1, &again).await.expect("broker should respond");
+    let response = client.call(1, &again).await;
     assert_eq!(response.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let auth_bytes = SecretBytes(Bytes::from_static(b"\0alice\0pencil"));
-    let again = client.call(2, &SaslAuthenticateRequest { auth_bytes }).await;
+    let again = client.try_call(2, &SaslAuthenticateRequest { auth_bytes }).await;
     let (response, _) = again.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let expected = "SaslAuthenticate request received after successful authentication";
@@ -402,7 +376,7 @@ async fn old_clients_send_their_messages_without_headers() {
     let fixture = SaslFixture::new("").await;
     let client = fixture.connect();
     let handshake = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    client.call(0, &handshake).await.expect("mechanism should be enabled");
+    client.call(0, &handshake).await;
     let (response, closes) = client
         .send(Bytes::from_static(b"\0alice\0pencil"))
         .await
@@ -410,7 +384,7 @@ async fn old_clients_send_their_messages_without_headers() {
     assert_eq!((response.as_deref(), closes), (Some(&b""[..]), false));
     client.work().await.expect("request should be accepted");
     let client = fixture.connect();
-    client.call(0, &handshake).await.expect("mechanism should be enabled");
+    client.call(0, &handshake).await;
     let (response, closes) =
         client.send(Bytes::from_static(b"\0alice\0pen")).await.expect("broker should respond");
     assert_eq!((response, closes), (None, true));
@@ -421,16 +395,10 @@ async fn session_expires_without_reauthentication() {
     let fixture = SaslFixture::new("listener.name.clients.connections.max.reauth.ms=5000").await;
     let advance = |ms| fixture.clock.0.fetch_add(ms, Ordering::Relaxed);
     let client = fixture.connect();
-    let (response, _) = client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("authentication should succeed");
+    let response = client.log_in().await;
     assert_eq!(response.session_lifetime_ms, 5000);
     advance(4000);
-    let (response, _) = client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("re-authentication should succeed");
+    let response = client.log_in().await;
     assert_eq!((response.error_code, response.session_lifetime_ms), (ErrorCode::NONE, 5000));
     advance(4000);
     client.work().await.expect("request should be accepted");
@@ -438,10 +406,7 @@ async fn session_expires_without_reauthentication() {
     let error = client.work().await.expect_err("session should have expired");
     assert!(error.to_string().contains("session expired"), "{error}");
     // Re-authentication is allowed after expiry.
-    let (response, _) = client
-        .authenticate(Mechanism::Plain, "alice", "pencil")
-        .await
-        .expect("re-authentication should succeed");
+    let response = client.log_in().await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     advance(2000);
     let (response, closes) =

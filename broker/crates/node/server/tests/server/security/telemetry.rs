@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_http::client::Url;
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
-use barnabas_net::{ListenerRole, Session};
+use barnabas_net::ListenerRole;
 use barnabas_records::compression::compress_into;
 use barnabas_records::{BatchError, Codec, Levels};
 use barnabas_runtime::network::TcpDialer;
@@ -12,19 +12,20 @@ use barnabas_server::telemetry::{Collector, CollectorSettings};
 use barnabas_wire::api::{
     ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest,
 };
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
+use barnabas_wire::{ApiKey, ErrorCode, Request};
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::broker::Broker;
+use crate::support::LocalClient;
 
 /// Resource type of client metrics subscriptions.
 const CLIENT_METRICS: i8 = 16;
 /// A `MetricsData` with one empty resource.
 const METRICS: &[u8] = &[0x0a, 0];
 
-struct Client(Box<dyn Session>);
+struct Client(LocalClient);
 
 impl Client {
     async fn connect(broker: &Broker) -> Self {
@@ -45,19 +46,7 @@ impl Client {
     }
 
     async fn call<R: Request>(&self, request: &R) -> R::Response {
-        let version = R::KEY.latest_stable_version();
-        let frame =
-            encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
-        let handled = self
-            .0
-            .start(frame.slice(4..))
-            .expect("request should be accepted")
-            .await
-            .expect("request should be handled");
-        let outgoing = handled.outgoing.expect("broker should respond");
-        let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
-        R::Response::decode(&mut decoder, version).expect("message should decode")
+        self.0.call(R::KEY.latest_stable_version(), request).await
     }
 
     /// Fetches the subscription and returns an empty push request for it.

@@ -7,14 +7,13 @@ use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
-use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, ResourceType, StandardAuthorizer};
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use barnabas_wire::{ErrorCode, encode_request};
 
 use super::broker::Broker;
 use crate::support::records;
@@ -33,8 +32,7 @@ async fn describe(broker: &Broker, resource_type: i8, name: &str) -> Result<Stri
     let resources =
         vec![DescribeConfigsResource { resource_type, resource_name, configuration_keys: None }; 2];
     let request = DescribeConfigsRequest { resources, ..Default::default() };
-    let frame = encode_request(4, 1, None, &request).expect("request should encode");
-    let (_, response) = broker.send::<DescribeConfigsRequest>(ListenerRole::Broker, 4, frame).await;
+    let response = broker.call(4, &request).await;
     assert_ne!(response.results[1].error_code, ErrorCode::NONE, "duplicate should be rejected");
     let result = &response.results[0];
     let names: Vec<&str> = result.configs.iter().map(|it| it.name.as_str()).collect();
@@ -69,9 +67,7 @@ async fn backup_status_needs_describe_configs_on_cluster() {
         (2, Operation::DescribeConfigs, (ErrorCode::NONE, 1)),
     ] {
         broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
-        let frame = encode_request(4, 1, None, &request).unwrap();
-        let (_, response) =
-            broker.send::<DescribeConfigsRequest>(ListenerRole::Broker, 4, frame).await;
+        let response = broker.call(4, &request).await;
         assert_eq!((response.results[0].error_code, response.results[0].configs.len()), expected);
     }
 }
@@ -85,9 +81,7 @@ async fn changes_need_alter_on_cluster() {
         IncrementalAlterConfigsRequest { resources: resources.into(), validate_only: true };
     for (id, operation, denied) in [(1, Operation::AlterConfigs, 2), (2, Operation::Alter, 0)] {
         broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
-        let frame = encode_request(1, 1, None, &request).unwrap();
-        let (_, response) =
-            broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
+        let response = broker.call(1, &request).await;
         assert_eq!(response.responses.iter().filter(|it| it.error_code == DENIED).count(), denied);
     }
 }
@@ -100,9 +94,7 @@ async fn sign_outs_need_cluster_action_and_cannot_be_read() {
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: true };
     for (id, operation) in [(1, AlterConfigs), (2, Alter), (3, ClusterAction)] {
         broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
-        let frame = encode_request(1, 1, None, &request).unwrap();
-        let (_, response) =
-            broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
+        let response = broker.call(1, &request).await;
         assert_eq!(response.responses[0].error_code == DENIED, operation != ClusterAction);
     }
     assert!(describe(&broker, SIGN_OUTS_RESOURCE, "").await.is_err());
@@ -123,9 +115,7 @@ async fn unlisted_throttles_need_cluster_acl() {
     for (id, kind, is_denied) in [(1, ResourceType::Topic, true), (2, ResourceType::Cluster, false)]
     {
         broker.commit(&[records::grant(id, Operation::AlterConfigs, kind, "*").into()]).await;
-        let frame = encode_request(1, 1, None, &request).unwrap();
-        let (_, response) =
-            broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
+        let response = broker.call(1, &request).await;
         assert_eq!(response.responses[0].error_code == ErrorCode::POLICY_VIOLATION, is_denied);
     }
 }

@@ -11,7 +11,6 @@ use barnabas_server::config::{BrokerConfig, Settings};
 
 use super::broker::Broker;
 use super::envelope::deny_by_default;
-use super::sasl::Client;
 
 const CONFIG: &str = r#"
 process.roles=broker,controller
@@ -41,13 +40,12 @@ async fn connection_counts_for_tenant_once_authenticated() {
         node.security.authorizer = deny_by_default();
     });
     let broker = broker.await;
-    let [first, second] =
-        [(); 2].map(|()| Client::from_session(broker.connect("CLIENTS", ListenerRole::Broker)));
+    let [first, second] = [(); 2].map(|()| broker.connect("CLIENTS", ListenerRole::Broker));
     first.authenticate(Mechanism::Plain, "alice", "pencil").await.unwrap();
     let counters = broker.node().monitoring.metrics.tenants.get("shop").unwrap();
     assert!(counters.received_bytes.load(Ordering::Relaxed) > 0, "the exchange should count");
     let error = second.authenticate(Mechanism::Plain, "alice", "pencil").await.unwrap_err();
     assert!(error.to_string().contains("limit of 1 connections"), "{error}");
     let certified = Principal::user("alice");
-    assert!(broker.connect_as(certified, "TLS", ListenerRole::Broker).admit().is_err());
+    assert!(broker.connect_as(certified, "TLS", ListenerRole::Broker).0.admit().is_err());
 }

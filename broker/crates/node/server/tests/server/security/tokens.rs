@@ -9,8 +9,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rcgen::{KeyPair, PKCS_ED25519, SigningKey};
 use tempfile::TempDir;
 
-use super::sasl::{Client, SaslFixture};
-use crate::support::Log;
+use super::sasl::SaslFixture;
+use crate::support::{LocalClient, Log};
 
 /// A broker that accepts the tokens of one key.
 async fn oauth_fixture(key: &KeyPair, extra: &str) -> SaslFixture {
@@ -36,17 +36,22 @@ fn token(key: &KeyPair, claims: &str) -> String {
 }
 
 /// Returns the response and whether the broker closes the connection after it.
-async fn present_token(client: &Client, token: &str) -> (SaslAuthenticateResponse, bool) {
+async fn present_token(client: &LocalClient, token: &str) -> (SaslAuthenticateResponse, bool) {
     let mechanism = "OAUTHBEARER".to_owned();
-    let (response, _) =
-        client.call(1, &SaslHandshakeRequest { mechanism }).await.expect("broker should respond");
+    let response = client.call(1, &SaslHandshakeRequest { mechanism }).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     send_auth_bytes(client, format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}")).await
 }
 
-async fn send_auth_bytes(client: &Client, message: String) -> (SaslAuthenticateResponse, bool) {
+async fn send_auth_bytes(
+    client: &LocalClient,
+    message: String,
+) -> (SaslAuthenticateResponse, bool) {
     let auth_bytes = SecretBytes(message.into());
-    client.call(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("broker should respond")
+    client
+        .try_call(2, &SaslAuthenticateRequest { auth_bytes })
+        .await
+        .expect("broker should respond")
 }
 
 #[tokio::test(start_paused = true)]
