@@ -5,21 +5,19 @@ use std::time::Duration;
 
 use barnabas_backups::{BackupSettings, Backups, Metadata};
 use barnabas_objects::{Bucket, MemoryStore};
-use barnabas_server::Node;
 use barnabas_storage::SimDisk;
 use barnabas_tiered_storage::ClusterBucket;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::support::{Member, Quorum, TIMEOUT, parts, records};
+use crate::support::{Builder, TIMEOUT, parts, records};
 
 #[tokio::test]
 async fn pauses_while_kafka_broker_serves() {
-    let quorum = Quorum::start().await;
-    let member = Box::pin(Member::join(Node::new(parts()), &quorum)).await;
+    let broker = Builder::new(parts()).start(&[]).await;
     let store = Bucket::new(Arc::new(MemoryStore::default()), TIMEOUT);
     let bucket = ClusterBucket::new("cluster".into(), store, None, parts().clock).unwrap();
-    let metadata: Arc<dyn Metadata> = member.node.clone();
+    let metadata: Arc<dyn Metadata> = broker.node.clone();
     Box::pin(bucket.claim(&metadata.image(), &[])).await.unwrap();
     let settings = BackupSettings {
         enabled: true,
@@ -33,13 +31,13 @@ async fn pauses_while_kafka_broker_serves() {
         secrets_dir: None,
         orphan_grace: TIMEOUT,
     };
-    let (partitions, disk) = (Arc::clone(&member.node.replicas.partitions), SimDisk::new(1));
+    let (partitions, disk) = (Arc::clone(&broker.node.replicas.partitions), SimDisk::new(1));
     let backups = Arc::new(Backups::new(1, settings, Arc::new(bucket), partitions, Arc::new(disk)));
     let mut tasks = JoinSet::new();
     barnabas_backups::start(&mut tasks, &backups, &metadata);
     let is_paused = || backups.status().error.is_some_and(|it| it.contains("nodes (broker 0)"));
     for fenced in [false, true] {
-        quorum.commit(&[records::kafka_broker(0, fenced).into()]).await;
+        broker.commit(&[records::kafka_broker(0, fenced).into()]).await;
         let changed = async {
             while is_paused() == fenced {
                 sleep(Duration::from_millis(10)).await;

@@ -31,12 +31,12 @@ fn id(index: usize) -> Uuid {
     Uuid([u8::try_from(index).unwrap() + 7; 16])
 }
 
-struct Broker {
+struct DiskBroker {
     inner: StandaloneBroker,
     disk: SimDisk,
 }
 
-impl Deref for Broker {
+impl Deref for DiskBroker {
     type Target = StandaloneBroker;
 
     fn deref(&self) -> &StandaloneBroker {
@@ -44,9 +44,16 @@ impl Deref for Broker {
     }
 }
 
-impl Broker {
+impl DiskBroker {
     async fn start(disk: SimDisk) -> Self {
         Self::start_on(disk, &DIRS).await
+    }
+
+    /// Starts a new broker with the topic `t`.
+    async fn with_topic(partitions: i32) -> Self {
+        let broker = Self::start(SimDisk::new(1)).await;
+        broker.create("t", partitions).await;
+        broker
     }
 
     /// Starts a broker on the given log directories.
@@ -103,8 +110,10 @@ impl Broker {
         self.disk.inject(DiskFault { operation, path, after: 0, times: u64::MAX, kind });
     }
 
-    async fn stop(self) {
+    /// Shuts down gracefully, and returns the disk.
+    async fn stop(self) -> SimDisk {
         self.inner.stop().await;
+        self.disk
     }
 }
 
@@ -114,19 +123,18 @@ fn code<T>(result: Result<T, PartitionError>) -> ErrorCode {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn directory_failure_affects_only_its_partitions() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let (bad, good) = (broker.in_dir("/a"), broker.in_dir("/b"));
     broker.produce(&bad).unwrap();
     broker.produce(&good).unwrap();
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&bad)), ErrorCode::KAFKA_STORAGE_ERROR);
-    assert_eq!(code(Broker::read(&bad)), ErrorCode::KAFKA_STORAGE_ERROR);
+    assert_eq!(code(DiskBroker::read(&bad)), ErrorCode::KAFKA_STORAGE_ERROR);
     broker.disk.heal();
     let still = broker.produce(&bad);
     assert!(matches!(still, Err(PartitionError::Offline)), "until the next start");
     broker.produce(&good).unwrap();
-    assert!(Broker::read(&good).unwrap().range.is_some());
+    assert!(DiskBroker::read(&good).unwrap().range.is_some());
     assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
     // Reported at once, not with the next heartbeat a minute later.
     broker.until(|image| image.cluster.broker(1).unwrap().log_dirs == [id(1)]).await;
@@ -135,26 +143,25 @@ async fn directory_failure_affects_only_its_partitions() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn directory_failure_wakes_idle_readers() {
-    let broker = Broker::start_on(SimDisk::new(1), &DIRS[..1]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &DIRS[..1]).await;
     broker.create("t", 2).await;
     let all = broker.node.replicas.partitions.all();
-    let watch = Broker::watch(&all[0]);
+    let watch = DiskBroker::watch(&all[0]);
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
     tokio::time::timeout(TIMEOUT, watch.changed()).await.unwrap();
-    assert_eq!(code(Broker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
+    assert_eq!(code(DiskBroker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
     broker.disk.heal();
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn partially_failed_delete_records_wakes_idle_readers() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let replica = broker.in_dir("/a");
     broker.produce(&replica).unwrap();
     broker.produce(&replica).unwrap();
-    let watch = Broker::watch(&replica);
+    let watch = DiskBroker::watch(&replica);
     broker.fail("write", "leader-epoch-checkpoint");
     assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
     assert_eq!(replica.log.start_offset(), 1);
@@ -165,8 +172,7 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn does_not_retry_failed_sync() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let bad = broker.in_dir("/b");
     let produced = broker.produce(&bad).unwrap();
     broker.fail("sync", "/b/");
@@ -180,8 +186,7 @@ async fn does_not_retry_failed_sync() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sync_fails_after_directory_failure() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
     broker.produce(&replica).unwrap();
     let dir = replica.dir();
@@ -192,8 +197,7 @@ async fn sync_fails_after_directory_failure() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failure_of_last_or_metadata_directory_is_fatal() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let soon = Duration::from_secs(10);
     broker.fail("write", "/a/");
     assert!(broker.produce(&broker.in_dir("/a")).is_err());
@@ -217,8 +221,7 @@ async fn failure_of_last_or_metadata_directory_is_fatal() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn full_volume_rejects_records_until_there_is_space() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let replica = broker.in_dir("/a");
     broker.disk.limit_capacity(400_000);
     let mut accepted = 0;
@@ -231,7 +234,7 @@ async fn full_volume_rejects_records_until_there_is_space() {
     assert!(matches!(rejected, PartitionError::NoSpace), "{rejected}");
     assert_eq!(rejected.code(), ErrorCode::KAFKA_STORAGE_ERROR);
     assert!(replica.dir().is_full() && !replica.is_offline());
-    assert!(Broker::read(&replica).unwrap().range.is_some());
+    assert!(DiskBroker::read(&replica).unwrap().range.is_some());
     // The metadata log has reserved space.
     broker.create("more", 2).await;
     broker.disk.limit_capacity(1 << 30);
@@ -243,8 +246,7 @@ async fn full_volume_rejects_records_until_there_is_space() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn follower_stores_committed_offsets_on_full_volume() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     broker.create("__consumer_offsets", 1).await;
     broker.disk.limit_capacity(400_000);
     let replica_of = |topic: &str| {
@@ -253,7 +255,7 @@ async fn follower_stores_committed_offsets_on_full_volume() {
     };
     let (records, offsets) = (replica_of("t"), replica_of("__consumer_offsets"));
     while broker.produce(&records).is_ok() {}
-    let batch = Broker::batch(1000);
+    let batch = DiskBroker::batch(1000);
     let store = |replica: &Replica| replica.store(&batch, 0, broker.node.clock.as_ref());
     assert!(matches!(store(&records), Err(PartitionError::NoSpace)));
     assert!(store(&offsets).unwrap().is_some());
@@ -262,8 +264,7 @@ async fn follower_stores_committed_offsets_on_full_volume() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retries_sync_after_disk_full() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/a");
     let kind = FaultKind::Full;
     let (operation, path) = ("write", "index");
@@ -281,7 +282,7 @@ async fn retries_sync_after_disk_full() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retries_opening_partition_after_disk_full() {
-    let broker = Broker::start(SimDisk::new(1)).await;
+    let broker = DiskBroker::start(SimDisk::new(1)).await;
     let kind = FaultKind::Full;
     for path in ["/a/t-", "/b/t-"] {
         broker.disk.inject(DiskFault { operation: "create", path, after: 0, times: 8, kind });
@@ -299,8 +300,7 @@ async fn retries_opening_partition_after_disk_full() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_replica_directories_to_controller() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     for replica in broker.node.replicas.partitions.all() {
         let dir = replica.dir().id;
         broker.until(|image| assigned(image, replica.key.partition) == Some(dir)).await;
@@ -321,7 +321,7 @@ fn partition_of(replica: &Replica) -> TopicPartition {
     replica.log.partition().clone()
 }
 
-impl Broker {
+impl DiskBroker {
     fn move_to(&self, replica: &Arc<Replica>, path: &str) -> Result<(), MoveError> {
         let partitions = &self.node.replicas.partitions;
         partitions.move_replica(&partition_of(replica), Some(Arc::clone(replica)), Path::new(path))
@@ -345,8 +345,7 @@ impl Broker {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_replica_between_directories_during_writes() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/a");
     for _ in 0..50 {
         broker.produce(&replica).unwrap();
@@ -367,10 +366,10 @@ async fn moves_replica_between_directories_during_writes() {
     assert_eq!(assigned(&broker.node.cluster.image.load(), replica.key.partition), Some(id(1)));
     assert_eq!(broker.directories("/b", &replica), [partition_of(&replica).directory()]);
     assert_eq!(broker.directories("/a", &replica), Vec::<String>::new());
-    let (disk, key) = (broker.disk.clone(), replica.key);
+    let key = replica.key;
     drop(replica);
-    broker.stop().await;
-    let broker = Broker::start(disk.restart(CrashKind::Power, 1)).await;
+    let disk = broker.stop().await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Power, 1)).await;
     let replica = broker.node.replicas.partitions.get(&key).unwrap();
     assert_eq!(replica.dir().path, Path::new("/b"));
     assert_eq!(replica.log.end_offset(), written);
@@ -379,43 +378,40 @@ async fn moves_replica_between_directories_during_writes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resumes_move_after_crash() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/a");
     for _ in 0..20 {
         broker.produce(&replica).unwrap();
     }
     let name = format!("{}.{:032x}-future", partition_of(&replica).directory(), 7);
-    let (disk, key) = (broker.disk.clone(), replica.key);
+    let key = replica.key;
     drop(replica);
-    broker.stop().await;
+    let disk = broker.stop().await;
     let copy = Path::new("/b").join(name);
     disk.create_dir(&copy).unwrap();
     let disk = disk.restart(CrashKind::Kill, 1);
     disk.inject(absent("/a"));
-    let broker = Broker::start(disk.clone()).await;
+    let broker = DiskBroker::start(disk.clone()).await;
     assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.stop().await;
     assert!(disk.metadata(&copy).unwrap().is_some(), "the future replica may be the only copy");
     disk.heal();
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     let replica = broker.node.replicas.partitions.get(&key).unwrap();
     broker.until_moved(&replica, "/b").await;
     assert_eq!(replica.log.end_offset(), 20);
-    assert!(Broker::read(&replica).unwrap().range.is_some());
+    assert!(DiskBroker::read(&replica).unwrap().range.is_some());
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lowers_recovery_point_before_truncation() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     for _ in 0..2 {
         broker.produce(&broker.in_dir("/a")).unwrap();
     }
-    let disk = broker.disk.clone();
-    broker.stop().await;
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let disk = broker.stop().await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     let replica = broker.in_dir("/a");
     broker.fail("truncate", "/a/t-");
     assert!(replica.truncate(1, broker.node.clock.as_ref()).is_err());
@@ -432,25 +428,23 @@ fn absent(path: &'static str) -> DiskFault {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn promotes_assigned_future_replica_if_log_is_lost() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
     broker.produce(&replica).unwrap();
-    let (disk, key) = (broker.disk.clone(), replica.key);
+    let key = replica.key;
     broker.until(|image| assigned(image, key.partition) == Some(id(1))).await;
     let log = Path::new("/b").join(partition_of(&replica).directory());
     drop(replica);
-    broker.stop().await;
+    let disk = broker.stop().await;
     disk.rename(&log, Path::new(&format!("{}.{:032x}-future", log.display(), 7))).unwrap();
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn recreated_topic_is_unaffected_by_corrupt_old_log() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 1).await;
+    let broker = DiskBroker::with_topic(1).await;
     let replica = broker.node.replicas.partitions.all().pop().unwrap();
     broker.produce(&replica).unwrap();
     let (disk, key, dir) = (broker.disk.clone(), replica.key, replica.dir().path.clone());
@@ -459,7 +453,7 @@ async fn recreated_topic_is_unaffected_by_corrupt_old_log() {
     let path = dir.join("t-0").join("00000000000000000000.log");
     // The length of the first batch.
     disk.open(&path, OpenMode::Write).unwrap().write_at(&[IoSlice::new(&[0xff; 4])], 8).unwrap();
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.delete("t").await;
     broker.create("t", 1).await;
@@ -471,7 +465,7 @@ async fn recreated_topic_is_unaffected_by_corrupt_old_log() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn recreated_topic_does_not_reuse_undeleted_log() {
-    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
     broker.create("t", 1).await;
     let earlier = broker.in_dir("/a");
     broker.produce(&earlier).unwrap();
@@ -486,48 +480,44 @@ async fn recreated_topic_does_not_reuse_undeleted_log() {
     let replica = broker.in_dir("/a");
     assert_eq!(replica.log.end_offset(), 0);
     broker.produce(&replica).unwrap();
-    let (disk, key) = (broker.disk.clone(), replica.key);
+    let key = replica.key;
     drop(replica);
-    broker.stop().await;
-    let broker = Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
+    let disk = broker.stop().await;
+    let broker = DiskBroker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
     assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn does_not_recreate_replica_of_offline_directory() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 4).await;
+    let broker = DiskBroker::with_topic(4).await;
     let (lost, kept) = (broker.in_dir("/b"), broker.in_dir("/a"));
     broker.produce(&lost).unwrap();
     let (lost, kept) = (lost.key, kept.key);
-    let disk = broker.disk.clone();
-    broker.stop().await;
+    let disk = broker.stop().await;
     let disk = disk.restart(CrashKind::Kill, 1);
     disk.inject(absent("/b"));
-    let broker = Broker::start(disk.clone()).await;
+    let broker = DiskBroker::start(disk.clone()).await;
     assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
     assert!(broker.node.replicas.partitions.get(&lost).is_none());
     assert!(broker.node.replicas.partitions.get(&kept).is_some());
     broker.stop().await;
     disk.heal();
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     assert_eq!(broker.node.replicas.partitions.get(&lost).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sole_replica_stays_offline_until_its_directory_returns() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
     broker.produce(&replica).unwrap();
     let key = replica.key;
     broker.until(|image| assigned(image, key.partition) == Some(id(1))).await;
     drop(replica);
-    let disk = broker.disk.clone();
-    broker.stop().await;
-    let broker = Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
+    let disk = broker.stop().await;
+    let broker = DiskBroker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
     let leader = |image: &barnabas_metadata::Image, partition| {
         image.topics.by_name("t").unwrap().partition(partition).unwrap().leader
     };
@@ -538,26 +528,23 @@ async fn sole_replica_stays_offline_until_its_directory_returns() {
         (&broker.node.replicas.partitions, broker.node.cluster.image.load_full());
     partitions.apply(&image, &partitions.failed_changes()).await;
     assert!(partitions.get(&key).is_none());
-    let disk = broker.disk.clone();
-    broker.stop().await;
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let disk = broker.stop().await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     assert_eq!(broker.node.replicas.partitions.get(&key).unwrap().log.end_offset(), 1);
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn prefers_assigned_directory_for_duplicate_partition() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
     broker.produce(&replica).unwrap();
     let (key, name) = (replica.key, partition_of(&replica).directory());
     broker.until(|image| assigned(image, key.partition) == Some(id(1))).await;
     drop(replica);
-    let disk = broker.disk.clone();
-    broker.stop().await;
+    let disk = broker.stop().await;
     disk.create_dir(&Path::new("/a").join(&name)).unwrap();
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     let replica = broker.node.replicas.partitions.get(&key).unwrap();
     assert_eq!((replica.dir().id, replica.log.end_offset()), (id(1), 1));
     let other = broker.directories("/a", &replica);
@@ -567,20 +554,18 @@ async fn prefers_assigned_directory_for_duplicate_partition() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clamps_recovery_point_to_log_end_at_startup() {
-    let broker = Broker::start(SimDisk::new(1)).await;
-    broker.create("t", 2).await;
+    let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
     broker.produce(&replica).unwrap();
     let partition = replica.key.partition;
     drop(replica);
-    let disk = broker.disk.clone();
-    broker.stop().await;
+    let disk = broker.stop().await;
     let path = Path::new("/b/recovery-point-offset-checkpoint");
     let checkpoint = |offset: i64| format!("0\n1\nt {partition} {offset}\n").into_bytes();
     let file = disk.open(path, OpenMode::Truncate).unwrap();
     file.write_at(&[IoSlice::new(&checkpoint(9))], 0).unwrap();
 
-    let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     let file = broker.disk.open(path, OpenMode::Read).unwrap();
     let mut stored = checkpoint(0);
     file.read_at(&mut stored, 0).unwrap();
@@ -590,11 +575,10 @@ async fn clamps_recovery_point_to_log_end_at_startup() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn startup_moves_recovery_point_past_kafka_compaction_gap() {
-    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
     let configs = [("cleanup.policy", "compact"), ("segment.index.bytes", "1200")];
     assert_eq!(broker.create_with("t", 1, &configs).await, ErrorCode::NONE);
-    let disk = broker.disk.clone();
-    broker.stop().await;
+    let disk = broker.stop().await;
     let write = |base_offset: i64, suffix: &str, content: &[u8]| {
         let path = format!("/a/t-0/{base_offset:020}.{suffix}");
         let file = disk.open(Path::new(&path), OpenMode::Truncate).unwrap();
@@ -609,7 +593,7 @@ async fn startup_moves_recovery_point_past_kafka_compaction_gap() {
     write(2, "timeindex", &[0; 1200]);
     disk.remove_file(Path::new("/a/.kafka_cleanshutdown")).unwrap();
 
-    let broker = Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
+    let broker = DiskBroker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
     let path = Path::new("/a/recovery-point-offset-checkpoint");
     let mut stored = *b"0\n1\nt 0 0\n";
     broker.disk.open(path, OpenMode::Read).unwrap().read_at(&mut stored, 0).unwrap();

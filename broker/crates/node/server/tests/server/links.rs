@@ -3,7 +3,6 @@
 mod cluster;
 
 use std::fmt::Debug;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use barnabas_client::cluster::link_wire::{LinkCall, change_request, parse_reply};
@@ -12,14 +11,13 @@ use barnabas_metadata::link::{
     TopicAccess,
 };
 use barnabas_net::ListenerRole;
-use barnabas_security::acl::{AccessRules, SuperUsers};
-use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
+use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::http::HttpServer;
 use barnabas_server::{Node, links};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use self::cluster::{Cluster, TOPIC};
-use crate::support::{LocalClient, TIMEOUT, connection, records};
+use crate::support::{LocalClient, TIMEOUT, connection, deny_by_default, records};
 
 const LINK: &str = "old";
 /// These groups have different coordinators.
@@ -175,10 +173,7 @@ async fn accepts_steps_only_on_controller_listeners() {
 #[tokio::test]
 async fn authorizes_reads_changes_and_broker_calls_separately() {
     const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
-    let enable_acls = |node: &mut Node| {
-        let rules = AccessRules::new(SuperUsers::default(), false);
-        node.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
-    };
+    let enable_acls = |node: &mut Node| node.security.authorizer = deny_by_default();
     for (operation, may_read, may_change, is_broker) in [
         (Operation::Describe, false, false, false),
         (Operation::AlterConfigs, true, false, false),

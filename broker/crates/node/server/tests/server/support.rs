@@ -1,10 +1,10 @@
 //! Test fixtures: in-process nodes whose metadata is managed by a real controller.
 
+mod broker;
 mod client;
 mod connection;
 mod listener;
 mod log;
-mod member;
 mod offload;
 mod page;
 mod quorum;
@@ -20,13 +20,15 @@ use barnabas_metadata::LiveConfig;
 use barnabas_net::Limits;
 use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
+use barnabas_security::acl::{AccessRules, SuperUsers};
+use barnabas_server::access::StandardAuthorizer;
 use barnabas_server::node::{Identity, NodeParts};
 
+pub(crate) use broker::{Broker, Builder, dir_id};
 pub(crate) use client::Client;
 pub(crate) use connection::{LocalClient, connection, frame};
 pub(crate) use listener::{listen, listen_with_tls};
 pub(crate) use log::Log;
-pub(crate) use member::Member;
 pub(crate) use offload::{Offloader, StoreMode};
 pub(crate) use page::Page;
 pub(crate) use quorum::{Quorum, TOKEN_SECRET};
@@ -49,4 +51,9 @@ pub(crate) fn parts() -> NodeParts {
         inter_broker_listener: "PLAINTEXT".to_owned(),
         dialer: Arc::new(TcpDialer),
     }
+}
+
+/// An authorizer that allows nothing without ACLs.
+pub(crate) fn deny_by_default() -> Arc<StandardAuthorizer> {
+    Arc::new(StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false)))
 }

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use barnabas_partitions::{CleanerSettings, clean_logs};
 use barnabas_records::{BatchBuilder, BatchOptions, Batches};
-use barnabas_runtime::Clock;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
-use super::server::{Server, TOPIC, fetch};
-use crate::support::Client;
+use super::server::{self, TOPIC, fetch};
+use crate::support::{Broker, Client};
 
 const COMPACTED: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
@@ -19,9 +18,9 @@ const COMPACTED: [(&str, &str); 4] = [
     ("index.interval.bytes", "100"),
 ];
 
-fn record(server: &Server, key: &str, value: &str) -> Bytes {
+fn record(server: &Broker, key: &str, value: &str) -> Bytes {
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(server.clock.wall_ms(), Some(key.as_bytes()), Some(value.as_bytes()));
+    builder.append(server.now_ms(), Some(key.as_bytes()), Some(value.as_bytes()));
     builder.build().to_bytes()
 }
 
@@ -53,12 +52,12 @@ async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i
     }
 }
 
-pub(super) fn start_cleaner(server: &Server) {
+pub(super) fn start_cleaner(server: &Broker) {
     let partitions = &server.node.replicas.partitions;
     let live = &server.node.cluster.static_config;
     let settings =
         CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(live) };
-    partitions.cleaner.set(settings, server.clock.monotonic_ms());
+    partitions.cleaner.set(settings, server.node.clock.monotonic_ms());
     tokio::spawn(clean_logs(Arc::clone(partitions)));
 }
 
@@ -74,7 +73,7 @@ pub(super) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> b
 
 #[tokio::test]
 async fn consumers_get_newest_value_of_each_key_from_any_offset() {
-    let server = Server::start(1, &COMPACTED).await;
+    let server = server::start(1, &COMPACTED).await;
     let mut client = server.connect().await;
     for number in 0..60 {
         let key = if number == 7 { "once" } else { "often" };
@@ -100,7 +99,7 @@ async fn consumers_get_newest_value_of_each_key_from_any_offset() {
 
 #[tokio::test]
 async fn corrupt_log_does_not_block_compaction_of_others() {
-    let server = Server::start(2, &COMPACTED).await;
+    let server = server::start(2, &COMPACTED).await;
     let mut client = server.connect().await;
     for number in 0..40 {
         for partition in [0, 1] {

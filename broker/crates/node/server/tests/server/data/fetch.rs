@@ -4,15 +4,14 @@ use std::time::{Duration, Instant};
 
 use barnabas_net::Limits;
 use barnabas_records::{BatchOptions, Batches};
-use barnabas_runtime::Clock;
 use barnabas_wire::api::fetch::{FetchTopic, PartitionData};
 use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use barnabas_wire::api::{FetchRequest, ListOffsetsRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Server, TOPIC, TOPIC_ID, batch, fetch, produce};
-use crate::support::Client;
+use super::server::{self, TOPIC, TOPIC_ID, batch, fetch, produce};
+use crate::support::{Broker, Client};
 
 fn bytes(partition: &PartitionData) -> Bytes {
     match partition.records.clone() {
@@ -21,9 +20,9 @@ fn bytes(partition: &PartitionData) -> Bytes {
     }
 }
 
-async fn fill(server: &Server, client: &mut Client, partition: i32, batches: usize, size: usize) {
+async fn fill(server: &Broker, client: &mut Client, partition: i32, batches: usize, size: usize) {
     let value = vec![b'v'; size];
-    let one = batch(BatchOptions::default(), server.clock.wall_ms(), &[&value]);
+    let one = batch(BatchOptions::default(), server.now_ms(), &[&value]);
     for _ in 0..batches {
         assert_eq!(client.produce(partition, one.clone()).await.error_code, ErrorCode::NONE);
     }
@@ -31,7 +30,7 @@ async fn fill(server: &Server, client: &mut Client, partition: i32, batches: usi
 
 #[tokio::test]
 async fn returns_large_and_small_ranges_intact() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let mut client = server.connect().await;
     // One range that is sent from the file and one that is sent with the response.
     fill(&server, &mut client, 0, 50, 10_000).await;
@@ -59,7 +58,7 @@ async fn returns_large_and_small_ranges_intact() {
 
 #[tokio::test]
 async fn returns_first_batch_even_if_over_limit() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 2, 5000).await;
     fill(&server, &mut client, 1, 1, 5000).await;
@@ -72,7 +71,7 @@ async fn returns_first_batch_even_if_over_limit() {
 
 #[tokio::test]
 async fn append_completes_delayed_fetch() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
     let start = Instant::now();
     let id = consumer.send(13, &fetch(&[(0, 0), (1, 0)], 1, 60_000)).await;
@@ -89,7 +88,7 @@ async fn append_completes_delayed_fetch() {
 
 #[tokio::test]
 async fn pipelined_query_never_sees_older_state_than_previous_request() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
     let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
     let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
@@ -110,7 +109,7 @@ async fn pipelined_query_never_sees_older_state_than_previous_request() {
 
 #[tokio::test]
 async fn delayed_fetch_expires_at_deadline() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let start = Instant::now();
     let response = client.call(13, &fetch(&[(0, 0)], 1, 150)).await;
@@ -120,7 +119,7 @@ async fn delayed_fetch_expires_at_deadline() {
 
 #[tokio::test]
 async fn unknown_partition_does_not_complete_delayed_fetch() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let started = Instant::now();
     let response = client.call(13, &fetch(&[(9, 0), (0, 0)], 1, 500)).await;
@@ -135,7 +134,7 @@ async fn unknown_partition_does_not_complete_delayed_fetch() {
 
 #[tokio::test]
 async fn returns_full_response_immediately() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 3, 1000).await;
     let request = FetchRequest { max_bytes: 2000, ..fetch(&[(0, 0)], 1 << 20, 60_000) };
@@ -147,7 +146,7 @@ async fn returns_full_response_immediately() {
 
 #[tokio::test]
 async fn does_not_wait_when_next_batch_exceeds_limit() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 1, 1000).await;
     fill(&server, &mut client, 1, 1, 1000).await;
@@ -161,7 +160,7 @@ async fn does_not_wait_when_next_batch_exceeds_limit() {
 
 #[tokio::test]
 async fn returns_immediately_at_end_of_closed_segment() {
-    let server = Server::start(1, &[("internal.segment.bytes", "2500")]).await;
+    let server = server::start(1, &[("internal.segment.bytes", "2500")]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 3, 1000).await;
     let start = Instant::now();
@@ -172,7 +171,7 @@ async fn returns_immediately_at_end_of_closed_segment() {
 
 #[tokio::test]
 async fn disconnect_cancels_delayed_fetch() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, 600_000)).await;
     while server.node.replicas.partitions.waiters.len().0 == 0 {
@@ -191,7 +190,7 @@ async fn disconnect_cancels_delayed_fetch() {
 async fn disconnect_cancels_delayed_fetch_while_reads_are_paused() {
     let (max_idle, max_in_flight) = (Duration::from_millis(200), 1);
     let limits = Limits { max_idle, max_in_flight, ..Limits::default() };
-    let server = Server::with_limits(limits, 1, &[]).await;
+    let server = server::with_limits(limits, 1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, i32::MAX)).await;
     while server.node.replicas.partitions.waiters.len().0 == 0 {
@@ -208,7 +207,7 @@ async fn disconnect_cancels_delayed_fetch_while_reads_are_paused() {
 
 #[tokio::test]
 async fn rejects_out_of_range_offsets_and_wrong_epochs() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 1, 10).await;
     let code = |response: barnabas_wire::api::FetchResponse| {
@@ -225,7 +224,7 @@ async fn rejects_out_of_range_offsets_and_wrong_epochs() {
 
 #[tokio::test]
 async fn session_returns_only_changed_partitions() {
-    let server = Server::start(3, &[]).await;
+    let server = server::start(3, &[]).await;
     let mut client = server.connect().await;
     let mut request = fetch(&[(0, 0), (1, 0), (2, 0)], 1, 0);
     request.session_epoch = 0;
@@ -255,7 +254,7 @@ async fn session_returns_only_changed_partitions() {
 async fn connection_with_unsent_responses_releases_request_memory() {
     let max_queued_bytes = Some(4 << 20);
     let limits = Limits { max_unsent_bytes: 10_000, max_queued_bytes, ..Limits::default() };
-    let server = Server::with_limits(limits, 3, &[]).await;
+    let server = server::with_limits(limits, 3, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 2, 10_000).await;
     let waiting = async |count: usize| {
@@ -268,7 +267,7 @@ async fn connection_with_unsent_responses_releases_request_memory() {
     client.send(12, &fetch(&[(0, 0)], 1 << 30, 500)).await;
     waiting(2).await;
     // Requests of this size may use a quarter of the budget, which fits only one of them.
-    let large = batch(BatchOptions::default(), server.clock.wall_ms(), &[&[0; 900_000]]);
+    let large = batch(BatchOptions::default(), server.now_ms(), &[&[0; 900_000]]);
     client.send_while(9, &produce(2, large.clone()), waiting(1)).await;
     let mut other = server.connect().await;
     let produced = tokio::time::timeout(Duration::from_secs(20), other.produce(2, large)).await;
@@ -276,7 +275,7 @@ async fn connection_with_unsent_responses_releases_request_memory() {
 }
 
 /// Connects a consumer for which the empty partitions 0 to 7 are idle, and returns its request.
-async fn idle_consumer(server: &Server) -> (Client, FetchRequest) {
+async fn idle_consumer(server: &Broker) -> (Client, FetchRequest) {
     let permits = || server.node.replicas.implicit_sessions.available_permits();
     let (mut consumer, before) = (server.connect().await, permits());
     let request = fetch(&[0, 1, 2, 3, 4, 5, 6, 7].map(|partition| (partition, 0)), 1, 0);
@@ -289,7 +288,7 @@ async fn idle_consumer(server: &Server) -> (Client, FetchRequest) {
 
 #[tokio::test]
 async fn implicit_session_responds_like_new_connection() {
-    let server = Server::start(8, &[]).await;
+    let server = server::start(8, &[]).await;
     let (mut consumer, mut request) = idle_consumer(&server).await;
     for step in 0..40 {
         let (mut other, partitions) = (server.connect().await, &mut request.topics[0].partitions);
@@ -300,7 +299,7 @@ async fn implicit_session_responds_like_new_connection() {
             15 => partitions.iter_mut().for_each(|it| it.fetch_offset = 1),
             20 => partitions.iter_mut().for_each(|it| it.fetch_offset = 0),
             25 => partitions.iter_mut().for_each(|it| it.current_leader_epoch = 0),
-            30 => server.lose_leadership(5, 2).await,
+            30 => server.move_leader(5, 2).await,
             35 => partitions.reverse(),
             _ => {}
         }
@@ -312,7 +311,7 @@ async fn implicit_session_responds_like_new_connection() {
 
 #[tokio::test]
 async fn append_wakes_implicit_session() {
-    let server = Server::start(8, &[]).await;
+    let server = server::start(8, &[]).await;
     let (mut consumer, request) = idle_consumer(&server).await;
     let id = consumer.send(13, &FetchRequest { max_wait_ms: i32::MAX, ..request }).await;
     while server.node.replicas.partitions.waiters.len().0 == 0 {
@@ -326,7 +325,7 @@ async fn append_wakes_implicit_session() {
 
 #[tokio::test]
 async fn implicit_session_sees_append_after_version_change() {
-    let server = Server::start(8, &[]).await;
+    let server = server::start(8, &[]).await;
     let (mut consumer, request) = idle_consumer(&server).await;
     for _ in 0..4 {
         consumer.call(12, &request).await;

@@ -6,12 +6,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use barnabas_records::BatchOptions;
-use barnabas_runtime::Clock;
 use barnabas_server::http::HttpServer;
 use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use regex::Regex;
 
-use super::server::{Server, batch, fetch};
+use super::server::{self, batch, fetch};
 
 /// The non-JVM broker metrics that Strimzi's Kafka dashboards query.
 const STRIMZI_METRICS: &[&str] = &[
@@ -74,9 +73,9 @@ fn chart_metric_names() -> BTreeSet<String> {
 
 #[tokio::test]
 async fn exports_all_metrics_used_by_chart() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
+    client.produce(0, batch(BatchOptions::default(), server.now_ms(), &[b"a"])).await;
     server.node.monitoring.metrics.access.throttled("app", Duration::from_secs(1));
     server.node.monitoring.metrics.shares.dead_letters.failed("app");
     server.node.monitoring.metrics.backup().enabled.set(1);
@@ -94,9 +93,9 @@ async fn exports_all_metrics_used_by_chart() {
 
 #[tokio::test]
 async fn exports_all_metrics_used_by_strimzi_dashboards() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
+    client.produce(0, batch(BatchOptions::default(), server.now_ms(), &[b"a"])).await;
     let text = server.node.metrics();
     let has = |start: &str| text.lines().any(|line| line.starts_with(start));
     let missing: Vec<_> = STRIMZI_METRICS
@@ -111,9 +110,9 @@ async fn exports_all_metrics_used_by_strimzi_dashboards() {
 
 #[tokio::test]
 async fn errors_are_counted_by_api() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    let records = batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"]);
+    let records = batch(BatchOptions::default(), server.now_ms(), &[b"a"]);
     for partition in [0, 7, 7] {
         client.produce(partition, records.clone()).await;
     }
@@ -127,7 +126,7 @@ async fn errors_are_counted_by_api() {
 
 #[tokio::test]
 async fn fetch_local_time_excludes_wait() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.call(13, &fetch(&[(0, 0)], 1, 50)).await;
     let text = server.node.metrics();
@@ -142,7 +141,7 @@ async fn fetch_local_time_excludes_wait() {
 
 #[tokio::test]
 async fn reports_client_software() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let request = ApiVersionsRequest {
         client_software_name: "java".to_owned(),

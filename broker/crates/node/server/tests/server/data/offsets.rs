@@ -1,7 +1,6 @@
 //! ListOffsets, OffsetForLeaderEpoch, DeleteRecords.
 
 use barnabas_records::BatchOptions;
-use barnabas_runtime::Clock;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -13,13 +12,13 @@ use barnabas_wire::api::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::server::{Server, TOPIC, batch, fetch, produce};
-use crate::support::Client;
+use super::server::{self, TOPIC, batch, fetch, produce};
+use crate::support::{Broker, Client};
 
-async fn filled(configs: &[(&str, &str)]) -> (Server, Client, i64) {
-    let server = Server::start(1, configs).await;
+async fn filled(configs: &[(&str, &str)]) -> (Broker, Client, i64) {
+    let server = server::start(1, configs).await;
     let mut client = server.connect().await;
-    let start = server.clock.wall_ms() - 1000;
+    let start = server.now_ms() - 1000;
     for index in 0..10 {
         let records = batch(BatchOptions::default(), start + index * 10, &[b"a", b"b"]);
         assert_eq!(client.produce(0, records).await.error_code, ErrorCode::NONE);
@@ -65,7 +64,7 @@ async fn lists_earliest_latest_and_timestamp_offsets() {
 
 #[tokio::test]
 async fn rejects_duplicate_partition() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let mut client = server.connect().await;
     let partition = |partition_index| ListOffsetsPartition {
         partition_index,

@@ -1,19 +1,18 @@
 //! Topics and records on the developer page.
 
 use barnabas_records::{BatchOptions, Codec};
-use barnabas_runtime::Clock;
 use barnabas_wire::ErrorCode;
 use serde_json::{Value, json};
 
-use super::server::{Server, TOPIC, batch};
-use crate::support::Page;
+use super::server::{self, TOPIC, batch};
+use crate::support::{Broker, Page};
 
 const RECORDS: &str = "/api/topics/topic/records";
 
 /// Produces a batch of records with these values to partition 0.
-async fn produce(server: &Server, codec: Codec, values: &[&[u8]]) {
+async fn produce(server: &Broker, codec: Codec, values: &[&[u8]]) {
     let options = BatchOptions { codec, ..BatchOptions::default() };
-    let batch = batch(options, server.clock.wall_ms(), values);
+    let batch = batch(options, server.now_ms(), values);
     let produced = server.connect().await.produce(0, batch).await;
     assert_eq!(produced.error_code, ErrorCode::NONE);
 }
@@ -25,7 +24,7 @@ fn offsets(response: &Value) -> Vec<i64> {
 
 #[tokio::test]
 async fn topics_and_their_newest_records_are_listed() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let page = Page::for_node(&server.node).await;
     assert_eq!(page.json(RECORDS).await, json!({"records": [], "is_partial": false}));
     produce(&server, Codec::None, &[b"<b>first</b>", &[0xff, 0]]).await;
@@ -45,7 +44,7 @@ async fn topics_and_their_newest_records_are_listed() {
 
 #[tokio::test]
 async fn limits_record_count_and_size() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let page = Page::for_node(&server.node).await;
     produce(&server, Codec::Zstd, &[b"a".as_slice(); 60]).await;
     let newest = page.json(RECORDS).await;
@@ -67,7 +66,7 @@ async fn limits_record_count_and_size() {
 
 #[tokio::test]
 async fn serves_only_local_same_origin_requests() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let page = Page::for_node(&server.node).await;
     assert!(page.address.ip().is_loopback());
     let host_header = format!("Host: {}", page.address);

@@ -2,16 +2,15 @@
 
 use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_records::{BatchOptions, Batches, Codec, ProducerFields, TimestampType};
-use barnabas_runtime::Clock;
 use barnabas_wire::api::{FetchRequest, ProduceRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Server, TOPIC_ID, batch, fetch, produce};
-use crate::support::Client;
+use super::server::{self, TOPIC_ID, batch, fetch, produce};
+use crate::support::{Broker, Client};
 
-fn plain(server: &Server, value: &[u8]) -> Bytes {
-    batch(BatchOptions::default(), server.clock.wall_ms(), &[value])
+fn plain(server: &Broker, value: &[u8]) -> Bytes {
+    batch(BatchOptions::default(), server.now_ms(), &[value])
 }
 
 async fn stored(client: &mut Client, partition: i32) -> Bytes {
@@ -24,9 +23,9 @@ async fn stored(client: &mut Client, partition: i32) -> Bytes {
 
 #[tokio::test]
 async fn assigns_consecutive_offsets_per_partition() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let mut client = server.connect().await;
-    let now = server.clock.wall_ms();
+    let now = server.now_ms();
     let three = batch(BatchOptions::default(), now, &[b"a", b"b", b"c"]);
     for (partition, expected) in [(0, 0), (0, 3), (1, 0), (0, 6)] {
         let response = client.produce(partition, three.clone()).await;
@@ -37,7 +36,7 @@ async fn assigns_consecutive_offsets_per_partition() {
 
 #[tokio::test]
 async fn stores_batch_unchanged_except_offset_and_epoch() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let sent = plain(&server, b"value");
     client.produce(0, sent.clone()).await;
@@ -48,9 +47,9 @@ async fn stores_batch_unchanged_except_offset_and_epoch() {
 
 #[tokio::test]
 async fn appends_pipelined_idempotent_batches_in_order() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    let now = server.clock.wall_ms();
+    let now = server.now_ms();
     let mut ids = Vec::new();
     for base_sequence in 0..20 {
         let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
@@ -66,9 +65,9 @@ async fn appends_pipelined_idempotent_batches_in_order() {
 
 #[tokio::test]
 async fn deduplicates_retry_and_rejects_sequence_gap() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    let now = server.clock.wall_ms();
+    let now = server.now_ms();
     let batch_at = |base_sequence| {
         let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
         batch(BatchOptions { producer, ..BatchOptions::default() }, now, &[b"x"])
@@ -83,7 +82,7 @@ async fn deduplicates_retry_and_rejects_sequence_gap() {
 
 #[tokio::test]
 async fn acks_0_gets_no_response() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let silent = ProduceRequest { acks: 0, ..produce(0, plain(&server, b"first")) };
     client.send(9, &silent).await;
@@ -104,9 +103,9 @@ async fn acks_0_gets_no_response() {
 
 #[tokio::test]
 async fn invalid_batches_get_specific_errors() {
-    let server = Server::start(1, &[("cleanup.policy", "compact")]).await;
+    let server = server::start(1, &[("cleanup.policy", "compact")]).await;
     let mut client = server.connect().await;
-    let now = server.clock.wall_ms();
+    let now = server.now_ms();
     let mut builder = barnabas_records::BatchBuilder::new(BatchOptions::default());
     builder.append(now, Some(b"k"), None);
     builder.append(now, None, Some(b"v"));
@@ -127,10 +126,10 @@ async fn invalid_batches_get_specific_errors() {
 
 #[tokio::test]
 async fn zstd_needs_produce_version_7() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
-    let request = produce(0, batch(options, server.clock.wall_ms(), &[b"value"]));
+    let request = produce(0, batch(options, server.now_ms(), &[b"value"]));
     let old = client.call(6, &request).await.responses[0].partition_responses[0].clone();
     assert_eq!(old.error_code, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
     let new = client.call(7, &request).await.responses[0].partition_responses[0].clone();
@@ -140,9 +139,9 @@ async fn zstd_needs_produce_version_7() {
 #[tokio::test]
 async fn applies_topic_compression_and_timestamp_type() {
     let configs = [("compression.type", "gzip"), ("message.timestamp.type", "LogAppendTime")];
-    let server = Server::start(1, &configs).await;
+    let server = server::start(1, &configs).await;
     let mut client = server.connect().await;
-    let before = server.clock.wall_ms();
+    let before = server.now_ms();
     let response = client.produce(0, plain(&server, &[b'x'; 1000])).await;
     assert!(response.log_append_time_ms >= before);
     let stored = Batches::new(stored(&mut client, 0).await).next().unwrap().unwrap();
@@ -154,7 +153,7 @@ async fn applies_topic_compression_and_timestamp_type() {
 
 #[tokio::test]
 async fn topics_are_named_by_id_from_version_13() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let mut request = produce(0, plain(&server, b"value"));
     let ok = client.call(13, &request).await.responses[0].partition_responses[0].clone();
@@ -166,7 +165,7 @@ async fn topics_are_named_by_id_from_version_13() {
 
 #[tokio::test]
 async fn flush_messages_1_syncs_before_response() {
-    let server = Server::start(1, &[("flush.messages", "1")]).await;
+    let server = server::start(1, &[("flush.messages", "1")]).await;
     let mut client = server.connect().await;
     let response = client.produce(0, plain(&server, b"value")).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
@@ -176,10 +175,10 @@ async fn flush_messages_1_syncs_before_response() {
 
 #[tokio::test]
 async fn former_leader_returns_new_leader() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    server.lose_leadership(0, 2).await;
-    let records = batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"]);
+    server.move_leader(0, 2).await;
+    let records = batch(BatchOptions::default(), server.now_ms(), &[b"a"]);
     let rejected =
         client.call(10, &produce(0, records)).await.responses[0].partition_responses[0].clone();
     assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -189,14 +188,14 @@ async fn former_leader_returns_new_leader() {
 
 #[tokio::test]
 async fn expensive_batch_delays_only_its_connection() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let (mut client, mut other) = (server.connect().await, server.connect().await);
     // Holds the pool's shared memory, which the large batch needs.
     let (release, wait) = std::sync::mpsc::channel::<()>();
     let mut busy = Box::pin(server.node.cpu.run("other".into(), u64::MAX, move || wait.recv()));
     assert!(futures::FutureExt::now_or_never(&mut busy).is_none());
     let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
-    let large = batch(options, server.clock.wall_ms(), &[&vec![0; 17 << 20]]);
+    let large = batch(options, server.now_ms(), &[&vec![0; 17 << 20]]);
     let first = client.send(9, &produce(0, large)).await;
     let second = client.send(9, &produce(0, plain(&server, b"later"))).await;
     for expected in 0..3 {
@@ -211,14 +210,14 @@ async fn expensive_batch_delays_only_its_connection() {
 
 #[tokio::test]
 async fn keeps_order_of_cheap_and_expensive_batches() {
-    let server = Server::start(1, &[("compression.type", "lz4")]).await;
+    let server = server::start(1, &[("compression.type", "lz4")]).await;
     let mut client = server.connect().await;
     let (mut sequences, mut ids) = (0.., Vec::new());
     for sizes in [[15_000; 4], [1, 100_000, 1, 1], [1; 4]] {
         let topics = sizes.into_iter().zip(&mut sequences).flat_map(|(size, base_sequence)| {
             let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
             let options = BatchOptions { producer, ..BatchOptions::default() };
-            produce(0, batch(options, server.clock.wall_ms(), &[&vec![0; size]])).topic_data
+            produce(0, batch(options, server.now_ms(), &[&vec![0; size]])).topic_data
         });
         let request = ProduceRequest { topic_data: topics.collect(), ..produce(0, Bytes::new()) };
         ids.push(client.send(9, &request).await);
@@ -233,7 +232,7 @@ async fn keeps_order_of_cheap_and_expensive_batches() {
 
 #[tokio::test]
 async fn possibly_deposed_leader_gives_retriable_errors() {
-    let server = Server::start(2, &[]).await;
+    let server = server::start(2, &[]).await;
     let replicated = PartitionChangeRecord {
         topic_id: TOPIC_ID,
         partition_id: 0,
@@ -241,11 +240,11 @@ async fn possibly_deposed_leader_gives_retriable_errors() {
         directories: Some(vec![barnabas_wire::Uuid::ZERO; 2]),
         ..PartitionChangeRecord::default()
     };
-    server.quorum.commit(&[replicated.into()]).await;
+    server.commit(&[replicated.into()]).await;
     let mut client = server.connect().await;
     let batch_at = |base_sequence| {
         let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-        batch(BatchOptions { producer, ..BatchOptions::default() }, server.clock.wall_ms(), &[b"x"])
+        batch(BatchOptions { producer, ..BatchOptions::default() }, server.now_ms(), &[b"x"])
     };
     let fatal = [ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode::OFFSET_OUT_OF_RANGE];
     let retriable = [ErrorCode::NOT_LEADER_OR_FOLLOWER; 2];

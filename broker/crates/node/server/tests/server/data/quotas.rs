@@ -6,7 +6,6 @@ use barnabas_metadata::image::{Delta, Provenance};
 use barnabas_metadata::quota;
 use barnabas_metadata::record::{ClientQuotaRecord, EntityData};
 use barnabas_records::BatchOptions;
-use barnabas_runtime::Clock;
 use barnabas_server::http::HttpServer;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::create_topics::CreatableTopic;
@@ -18,11 +17,11 @@ use barnabas_wire::api::{
 use barnabas_wire::{ErrorCode, Records, encode_request};
 use bytes::Bytes;
 
-use super::server::{Server, TOPIC, batch, fetch, produce};
-use crate::support::TIMEOUT;
+use super::server::{self, TOPIC, batch, fetch, produce};
+use crate::support::{Broker, TIMEOUT};
 
 /// Sets the default quota for client IDs or IP addresses. `None` removes it.
-fn set(server: &Server, key: &str, limit: Option<f64>) {
+fn set(server: &Broker, key: &str, limit: Option<f64>) {
     let is_ip_quota = key == quota::CONNECTION_CREATION_RATE;
     let entity_type = if is_ip_quota { quota::IP } else { quota::CLIENT_ID };
     let default = EntityData { entity_type: entity_type.into(), entity_name: None };
@@ -37,8 +36,8 @@ fn set(server: &Server, key: &str, limit: Option<f64>) {
     server.node.apply_quotas(&delta.finish(Provenance::default()).0);
 }
 
-fn records(server: &Server) -> Bytes {
-    batch(BatchOptions::default(), server.clock.wall_ms(), &[&[b'v'; 5_000]])
+fn records(server: &Broker) -> Bytes {
+    batch(BatchOptions::default(), server.now_ms(), &[&[b'v'; 5_000]])
 }
 
 fn bytes(response: &FetchResponse) -> usize {
@@ -53,7 +52,7 @@ fn bytes(response: &FetchResponse) -> usize {
 #[tokio::test]
 async fn throttled_produce_responds_then_mutes_connection() {
     const WAIT: Duration = Duration::from_millis(200);
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let request = produce(0, records(&server));
     let size = encode_request(9, 1, Some("test"), &request).unwrap().bytes.len() - 4;
@@ -71,7 +70,7 @@ async fn throttled_produce_responds_then_mutes_connection() {
 
 #[tokio::test]
 async fn throttled_fetch_returns_no_records() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     assert_eq!(client.produce(0, records(&server)).await.error_code, ErrorCode::NONE);
     // The first batch is sent even though it exceeds the quota for the entire window.
@@ -92,7 +91,7 @@ async fn throttled_fetch_returns_no_records() {
 }
 
 /// Returns a quota metric of the test client, if exported.
-fn quota_metric(server: &Server, name: &str) -> Option<f64> {
+fn quota_metric(server: &Broker, name: &str) -> Option<f64> {
     let start = format!("kafka_server_{name}{{client_id=\"test\",user=\"\"}} ");
     let text = server.node.metrics();
     let value = text.lines().find_map(|line| line.strip_prefix(&start));
@@ -101,7 +100,7 @@ fn quota_metric(server: &Server, name: &str) -> Option<f64> {
 
 #[tokio::test]
 async fn exports_produce_quota_metrics() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let request = produce(0, records(&server));
     server.connect().await.call(9, &request).await;
     assert_eq!(quota_metric(&server, "produce_byte_rate"), None, "there is no quota");
@@ -118,7 +117,7 @@ async fn exports_produce_quota_metrics() {
 
 #[tokio::test]
 async fn exports_fetch_quota_metrics() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     assert_eq!(client.produce(0, records(&server)).await.error_code, ErrorCode::NONE);
     set(&server, quota::CONSUMER_BYTE_RATE, Some(100.0));
@@ -135,7 +134,7 @@ async fn exports_fetch_quota_metrics() {
 
 #[tokio::test]
 async fn exports_request_quota_metrics() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
     let response = server.connect().await.call(12, &MetadataRequest::default()).await;
     assert_eq!(response.throttle_time_ms, 1_000);
@@ -145,7 +144,7 @@ async fn exports_request_quota_metrics() {
 
 #[tokio::test]
 async fn pipelined_requests_are_throttled_separately() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
     let (mut client, request) = (server.connect().await, MetadataRequest::default());
     let started = Instant::now();
@@ -157,7 +156,7 @@ async fn pipelined_requests_are_throttled_separately() {
 
 #[tokio::test]
 async fn followers_are_not_throttled() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
     let follower = FetchRequest { replica_id: 2, ..fetch(&[(0, 0)], 1, 0) };
     let response = server.connect().await.call(13, &follower).await;
@@ -171,7 +170,7 @@ async fn followers_are_not_throttled() {
 }
 
 /// Creates a topic on a new connection. Returns the error code and throttle time.
-async fn create(server: &Server, version: i16, name: &str) -> (ErrorCode, i32) {
+async fn create(server: &Broker, version: i16, name: &str) -> (ErrorCode, i32) {
     let topic = CreatableTopic {
         name: name.into(),
         num_partitions: 1,
@@ -186,7 +185,7 @@ async fn create(server: &Server, version: i16, name: &str) -> (ErrorCode, i32) {
 
 #[tokio::test]
 async fn mutation_quota_rejects_topic_creation() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     // One in 1,000 s.
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
     assert_eq!(create(&server, 7, "first").await, (ErrorCode::NONE, 0), "the quota was unused");
@@ -203,7 +202,7 @@ async fn mutation_quota_rejects_topic_creation() {
 }
 
 /// Expands [`TOPIC`] to two partitions. Returns the error code and throttle time.
-async fn grow(server: &Server, version: i16) -> (ErrorCode, i32) {
+async fn grow(server: &Broker, version: i16) -> (ErrorCode, i32) {
     let topic = CreatePartitionsTopic { name: TOPIC.into(), count: 2, assignments: None };
     let request =
         CreatePartitionsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
@@ -212,7 +211,7 @@ async fn grow(server: &Server, version: i16) -> (ErrorCode, i32) {
 }
 
 /// Deletes [`TOPIC`]. Returns the error code and throttle time.
-async fn delete(server: &Server, version: i16) -> (ErrorCode, i32) {
+async fn delete(server: &Broker, version: i16) -> (ErrorCode, i32) {
     let request = DeleteTopicsRequest {
         topic_names: vec![TOPIC.into()],
         timeout_ms: 10_000,
@@ -224,7 +223,7 @@ async fn delete(server: &Server, version: i16) -> (ErrorCode, i32) {
 
 #[tokio::test]
 async fn mutation_quota_rejects_adding_and_deleting_partitions() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let partitions = || {
         let image = server.node.cluster.image.load();
         image.topics.by_name(TOPIC).map(|topic| topic.partitions.len())
@@ -246,7 +245,7 @@ async fn mutation_quota_rejects_adding_and_deleting_partitions() {
 }
 
 /// Triggers topic auto-creation, delaying the controller until after the response.
-async fn auto_create_delayed(server: &Server, name: &str) {
+async fn auto_create_delayed(server: &Broker, name: &str) {
     let topic = MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() };
     let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
     let _paused = server.quorum.pause().await;
@@ -255,7 +254,7 @@ async fn auto_create_delayed(server: &Server, name: &str) {
 
 #[tokio::test]
 async fn background_auto_creation_uses_mutation_quota() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
     auto_create_delayed(&server, "late").await;
     assert_eq!(create(&server, 7, "next").await.0, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
@@ -263,7 +262,7 @@ async fn background_auto_creation_uses_mutation_quota() {
 
 #[tokio::test]
 async fn failed_auto_creation_refunds_mutation_quota() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     assert_eq!(create(&server, 7, "a.b").await.0, ErrorCode::NONE);
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
     // The controller rejects this name, because it collides with `a.b`.
@@ -278,7 +277,7 @@ async fn failed_auto_creation_refunds_mutation_quota() {
 
 #[tokio::test]
 async fn connection_rate_quota_closes_connections() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     // One in ten seconds.
     set(&server, quota::CONNECTION_CREATION_RATE, Some(0.1));
     let mut client = server.connect().await;

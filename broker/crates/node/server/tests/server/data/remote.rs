@@ -15,8 +15,8 @@ use barnabas_wire::api::list_offsets::{
 };
 use bytes::Bytes;
 
-use super::server::{Server, TOPIC, TOPIC_ID, fetch};
-use crate::support::{Offloader, StoreMode, TIMEOUT};
+use super::server::{self, TOPIC, TOPIC_ID, fetch};
+use crate::support::{Broker, Offloader, StoreMode, TIMEOUT};
 
 const CACHE_BYTES: u64 = 64 << 20;
 /// Longer than any test.
@@ -25,14 +25,14 @@ const LONG_WAIT: (&str, &str) = ("remote.fetch.max.wait.ms", "3600000");
 const SHORT_WAIT: (&str, &str) = ("remote.fetch.max.wait.ms", "20");
 
 struct Tiered {
-    server: Server,
+    server: Broker,
     store: Offloader,
 }
 
 impl Tiered {
     async fn start(partitions: i32, cache_bytes: u64, configs: &[(&str, &str)]) -> Self {
         let topic = [("remote.storage.enable", "true"), ("retention.ms", "-1")];
-        let server = Server::start(partitions, &topic).await;
+        let server = server::start(partitions, &topic).await;
         Self { store: Offloader::attach(&server.node, cache_bytes, configs).await, server }
     }
 
@@ -47,7 +47,7 @@ impl Tiered {
         for batch in batches.chunks(1) {
             let source =
                 AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-            replica.append(batch, source, &*self.server.clock, &partitions.waiters).unwrap();
+            replica.append(batch, source, &*self.server.node.clock, &partitions.waiters).unwrap();
         }
     }
 

@@ -1,77 +1,43 @@
 //! A broker with one topic, and requests for that topic.
 
-use std::net::SocketAddr;
-use std::sync::Arc;
-
 use barnabas_metadata::image::{Delta, Provenance};
-use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
+use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_net::Limits;
-use barnabas_partitions::LogDir;
 use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_runtime::{Clock, SystemClock};
-use barnabas_server::Node;
 use barnabas_server::node::{HttpApis, NodeParts};
-use barnabas_storage::RealDisk;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::api::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
 };
 use bytes::Bytes;
-use tempfile::TempDir;
-use tokio::sync::watch;
 
-use crate::support::{Client, Member, Quorum, TIMEOUT, listen, parts, records};
+use crate::support::{Broker, Builder, Client, parts, records};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
 const BROKER: i32 = 1;
 
-/// A broker that leads all partitions of [`TOPIC`].
-pub(super) struct Server {
-    pub node: Arc<Node>,
-    pub clock: Arc<SystemClock>,
-    pub quorum: Arc<Quorum>,
-    address: SocketAddr,
-    _member: Member,
-    _stop: watch::Sender<bool>,
-    _dir: TempDir,
+/// Starts a broker that leads all partitions of [`TOPIC`].
+pub(super) async fn start(partitions: i32, configs: &[(&str, &str)]) -> Broker {
+    with_limits(Limits::default(), partitions, configs).await
 }
 
-impl Server {
-    pub(super) async fn start(partitions: i32, configs: &[(&str, &str)]) -> Self {
-        Self::with_limits(Limits::default(), partitions, configs).await
-    }
+pub(super) async fn with_limits(
+    limits: Limits,
+    partitions: i32,
+    configs: &[(&str, &str)],
+) -> Broker {
+    let mut metadata = vec![records::broker(BROKER, "127.0.0.1", 9092).into()];
+    metadata.extend(records::topic(TOPIC, TOPIC_ID, partitions, &[BROKER]));
+    metadata.extend(records::configs(TOPIC, configs));
+    let builder = Builder::new(NodeParts { limits, ..parts() }).on_real_disk();
+    builder.customize(|node| node.http_apis = HttpApis::new("PLAINTEXT", [])).start(&metadata).await
+}
 
-    pub(super) async fn with_limits(
-        limits: Limits,
-        partitions: i32,
-        configs: &[(&str, &str)],
-    ) -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let clock = Arc::new(SystemClock::default());
-        let log_dir = LogDir::open(Arc::new(RealDisk), dir.path(), Uuid([7; 16]), 1).unwrap();
-        let mut node = Node::new(NodeParts {
-            clock: Arc::clone(&clock) as Arc<dyn Clock>,
-            limits,
-            dirs: vec![Arc::new(log_dir)],
-            ..parts()
-        });
-        node.http_apis = HttpApis::new("PLAINTEXT", []);
-        let quorum = Quorum::start().await;
-        let member = Member::join(node, &quorum).await;
-        let broker = records::broker(BROKER, "127.0.0.1", 9092);
-        let mut metadata: Vec<MetadataRecord> = vec![broker.into()];
-        metadata.extend(records::topic(TOPIC, TOPIC_ID, partitions, &[BROKER]));
-        metadata.extend(records::configs(TOPIC, configs));
-        quorum.commit(&metadata).await;
-        let (stop, node) = (watch::Sender::new(false), Arc::clone(&member.node));
-        let address = listen(&node, "PLAINTEXT", &stop);
-        Self { node, clock, quorum, address, _member: member, _stop: stop, _dir: dir }
-    }
-
+impl Broker {
     /// Moves leadership of a partition without updating the metadata that clients see.
-    pub(super) async fn lose_leadership(&self, partition_id: i32, leader: i32) {
+    pub(super) async fn move_leader(&self, partition_id: i32, leader: i32) {
         let change = PartitionChangeRecord {
             partition_id,
             topic_id: TOPIC_ID,
@@ -82,10 +48,6 @@ impl Server {
         delta.replay(&change.into()).unwrap();
         let (image, changes) = delta.finish(Provenance::default());
         self.node.replicas.partitions.apply(&image, &changes).await;
-    }
-
-    pub(super) async fn connect(&self) -> Client {
-        Client::connect(self.address, TIMEOUT).await
     }
 }
 

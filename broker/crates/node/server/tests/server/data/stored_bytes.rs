@@ -3,7 +3,6 @@
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::usage::Meter;
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
-use barnabas_runtime::Clock;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -11,22 +10,22 @@ use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
 use super::compaction::{start_cleaner, wait_until};
-use super::server::{Server, TOPIC, batch, produce};
+use super::server::{self, TOPIC, batch, produce};
 use crate::support::usage::{measure, tenant};
-use crate::support::{Client, records};
+use crate::support::{Broker, Client, records};
 
 const LIMIT: u64 = 3_000;
 
-fn record(server: &Server, base_sequence: i32) -> Bytes {
+fn record(server: &Broker, base_sequence: i32) -> Bytes {
     let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
     let options = BatchOptions { producer, ..BatchOptions::default() };
-    batch(options, server.clock.wall_ms(), &[&[0; 1_000]])
+    batch(options, server.now_ms(), &[&[0; 1_000]])
 }
 
 /// A broker whose tenant has exceeded its limit with three records in one segment.
-async fn full(configs: &[(&str, &str)]) -> (Server, Client) {
-    let server = Server::start(1, configs).await;
-    server.quorum.commit(&[tenant(TOPIC, Limit::StoredBytes, LIMIT)]).await;
+async fn full(configs: &[(&str, &str)]) -> (Broker, Client) {
+    let server = server::start(1, configs).await;
+    server.commit(&[tenant(TOPIC, Limit::StoredBytes, LIMIT)]).await;
     let mut client = server.connect().await;
     for sequence in 0..3 {
         assert_eq!(client.produce(0, record(&server, sequence)).await.error_code, ErrorCode::NONE);
@@ -43,7 +42,7 @@ async fn acknowledges_retries_and_resumes_with_higher_limit() {
     let (server, mut client) = full(&[]).await;
     let retried = client.produce(0, record(&server, 2)).await;
     assert_eq!((retried.error_code, retried.base_offset), (ErrorCode::NONE, 2));
-    server.quorum.commit(&[tenant(TOPIC, Limit::StoredBytes, 2 * LIMIT)]).await;
+    server.commit(&[tenant(TOPIC, Limit::StoredBytes, 2 * LIMIT)]).await;
     assert_eq!(client.produce(0, record(&server, 3)).await.base_offset, 3);
 }
 
@@ -63,8 +62,8 @@ async fn tombstones_shrink_active_segment() {
     let (server, mut client) = full(&configs).await;
     for (value, code) in [(Some(&b""[..]), ErrorCode::POLICY_VIOLATION), (None, ErrorCode::NONE)] {
         let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.append(server.clock.wall_ms(), Some(b"other"), value);
-        builder.append(server.clock.wall_ms(), Some(b"key"), None);
+        builder.append(server.now_ms(), Some(b"other"), value);
+        builder.append(server.now_ms(), Some(b"key"), None);
         assert_eq!(client.produce(0, builder.build().to_bytes()).await.error_code, code);
     }
     start_cleaner(&server);
@@ -80,7 +79,7 @@ async fn expired_tombstones_disappear_without_further_writes() {
     let configs = [("cleanup.policy", "compact"), ("delete.retention.ms", "0")];
     let (server, mut client) = full(&configs).await;
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(server.clock.wall_ms(), Some(&[0; 4_000]), None);
+    builder.append(server.now_ms(), Some(&[0; 4_000]), None);
     assert_eq!(client.produce(0, builder.build().to_bytes()).await.error_code, ErrorCode::NONE);
     start_cleaner(&server);
     wait_until("the tombstone stays", async || {
@@ -91,11 +90,11 @@ async fn expired_tombstones_disappear_without_further_writes() {
 
 #[tokio::test]
 async fn rejection_is_retriable_while_earlier_batch_is_uncommitted() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut metadata = vec![tenant("lagging", Limit::StoredBytes, 1)];
     metadata.push(records::broker(2, "127.0.0.1", 9093).into());
     metadata.extend(records::topic("lagging", Uuid([8; 16]), 1, &[1, 2]));
-    server.quorum.commit(&metadata).await;
+    server.commit(&metadata).await;
     let mut client = server.connect().await;
     for (sequence, code) in [(0, ErrorCode::REQUEST_TIMED_OUT), (1, ErrorCode::NOT_ENOUGH_REPLICAS)]
     {

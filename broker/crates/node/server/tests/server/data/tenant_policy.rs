@@ -4,15 +4,15 @@ use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::server::Server;
+use super::server;
 use crate::support::usage::tenant;
-use crate::support::{TIMEOUT, records};
+use crate::support::{Broker, TIMEOUT, records};
 
 const CREATED: ErrorCode = ErrorCode::NONE;
 const REJECTED: ErrorCode = ErrorCode::POLICY_VIOLATION;
 
 /// Requests metadata until no creation is pending, and returns the error code of each topic.
-async fn auto_create(server: &Server, names: &[&str]) -> Vec<ErrorCode> {
+async fn auto_create(server: &Broker, names: &[&str]) -> Vec<ErrorCode> {
     let topic =
         |name: &&str| MetadataRequestTopic { name: Some((*name).to_owned()), ..Default::default() };
     let topics = Some(names.iter().map(topic).collect());
@@ -35,34 +35,34 @@ async fn auto_create(server: &Server, names: &[&str]) -> Vec<ErrorCode> {
 #[tokio::test]
 async fn auto_creation_stops_at_limit_until_it_is_raised() {
     for limit in [Limit::Topics, Limit::Partitions] {
-        let server = Server::start(1, &[]).await;
-        server.quorum.commit(&[tenant("shop.", limit, 1)]).await;
+        let server = server::start(1, &[]).await;
+        server.commit(&[tenant("shop.", limit, 1)]).await;
         let names = ["other", "shop.a", "shop.b"];
         assert_eq!(auto_create(&server, &names).await, [CREATED, CREATED, REJECTED]);
         assert!(server.quorum.image().await.topics.by_name("shop.b").is_none());
-        server.quorum.commit(&[tenant("shop.", limit, 2)]).await;
+        server.commit(&[tenant("shop.", limit, 2)]).await;
         assert_eq!(auto_create(&server, &names).await, [CREATED; 3]);
     }
 }
 
 #[tokio::test]
 async fn auto_creation_cannot_bypass_retention_limit() {
-    let server = Server::start(1, &[]).await;
-    server.quorum.commit(&[tenant("shop.", Limit::StorageBytes, 1 << 40)]).await;
+    let server = server::start(1, &[]).await;
+    server.commit(&[tenant("shop.", Limit::StorageBytes, 1 << 40)]).await;
     assert_eq!(auto_create(&server, &["shop.a"]).await, [REJECTED]);
 }
 
 #[tokio::test]
 async fn auto_creation_follows_replication_bounds_and_brokers() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     for id in 2..=4 {
-        server.quorum.commit(&[records::broker(id, "127.0.0.1", 9092).into()]).await;
+        server.commit(&[records::broker(id, "127.0.0.1", 9092).into()]).await;
     }
     let policy =
         TopicPolicy { min_replicas: Some(2), brokers: Some(vec![2, 4]), ..Default::default() };
     let topic_prefixes = vec!["shop.".to_owned()];
     let shop = Tenant { name: "shop".into(), topic_prefixes, policy, ..Tenant::default() };
-    server.quorum.commit(&[shop.record()]).await;
+    server.commit(&[shop.record()]).await;
     assert_eq!(auto_create(&server, &["shop.a"]).await, [CREATED]);
     let image = server.quorum.image().await;
     let replicas = &image.topics.by_name("shop.a").unwrap().partition(0).unwrap().replicas;

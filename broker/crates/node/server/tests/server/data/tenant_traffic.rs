@@ -6,21 +6,19 @@ use std::time::Duration;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_net::ListenerRole;
 use barnabas_records::{BatchOptions, ProducerFields};
-use barnabas_runtime::{Clock, backpressure};
+use barnabas_runtime::backpressure;
 use barnabas_server::access::Principal;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::{CreateTopicsRequest, FetchRequest, MetadataRequest, ProduceRequest};
 use barnabas_wire::{ErrorCode, encode_request};
 use bytes::Bytes;
 use futures::FutureExt;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::io::AsyncWriteExt;
 
-use super::server::{Server, batch, fetch, produce};
-use crate::support::{LocalClient, connection, listen};
+use super::server::{self, batch, fetch, produce};
+use crate::support::{Broker, LocalClient, connection};
 
-async fn set_limits(server: &Server, limits: &[(Limit, u64)]) {
+async fn set_limits(server: &Broker, limits: &[(Limit, u64)]) {
     let principals = ["User:shop.*", "User:ANONYMOUS", "Group:oauth:idp:shop"];
     let tenant = Tenant {
         name: "shop".into(),
@@ -28,32 +26,31 @@ async fn set_limits(server: &Server, limits: &[(Limit, u64)]) {
         limits: limits.iter().copied().collect(),
         ..Tenant::default()
     };
-    server.quorum.commit(&[tenant.record()]).await;
+    server.commit(&[tenant.record()]).await;
 }
 
-async fn start(limits: &[(Limit, u64)]) -> Server {
-    let server = Server::start(2, &[]).await;
+async fn start(limits: &[(Limit, u64)]) -> Broker {
+    let server = server::start(2, &[]).await;
     set_limits(&server, limits).await;
     server
 }
 
-fn metric(server: &Server, name: &str) -> f64 {
+fn metric(server: &Broker, name: &str) -> f64 {
     let text = server.node.monitoring.metrics.render();
     let line = text.lines().find(|line| line.starts_with(&format!("barnabas_tenant_{name}")));
     line.unwrap().rsplit_once(' ').unwrap().1.parse().unwrap()
 }
 
-fn rejections(server: &Server, reason: &str) -> f64 {
+fn rejections(server: &Broker, reason: &str) -> f64 {
     metric(server, &format!("rejections_total{{reason=\"{reason}\",tenant=\"shop\"}}"))
 }
 
-fn records(server: &Server, bytes: usize) -> Bytes {
-    batch(BatchOptions::default(), server.clock.wall_ms(), &[&vec![b'v'; bytes]])
+fn records(server: &Broker, bytes: usize) -> Bytes {
+    batch(BatchOptions::default(), server.now_ms(), &[&vec![b'v'; bytes]])
 }
 
-fn connect_as(server: &Server, name: &str) -> LocalClient {
-    let context = connection(Principal::user(name), "PLAINTEXT", ListenerRole::Broker);
-    LocalClient::new(&server.node, context)
+fn connect_as(server: &Broker, name: &str) -> LocalClient {
+    server.local_as(Principal::user(name), "PLAINTEXT", ListenerRole::Broker)
 }
 
 impl LocalClient {
@@ -64,18 +61,17 @@ impl LocalClient {
 
 #[tokio::test]
 async fn meters_exactly_what_client_sent_and_received() {
-    let (server, stop) = (start(&[]).await, watch::Sender::new(false));
-    let mut stream = TcpStream::connect(listen(&server.node, "PLAINTEXT", &stop)).await.unwrap();
+    let server = start(&[]).await;
+    let mut client = server.connect().await;
     let (mut sent, mut received) = (0, 0);
     for frame in [
         encode_request(9, 1, None, &produce(0, records(&server, 900_000))).unwrap(),
         encode_request(13, 2, None, &fetch(&[(0, 0)], 1, 0)).unwrap(),
         encode_request(12, 3, None, &MetadataRequest::default()).unwrap(),
     ] {
-        stream.write_all(&frame.bytes).await.unwrap();
+        client.stream.write_all(&frame.bytes).await.unwrap();
         sent += frame.bytes.len();
-        let mut response = vec![0; stream.read_u32().await.unwrap() as usize];
-        received += 4 + stream.read_exact(&mut response).await.unwrap();
+        received += 4 + client.frame().await.unwrap().len();
     }
     assert!(connect_as(&server, "other").is_served().await);
     assert!(received > 900_000);
@@ -86,7 +82,7 @@ async fn meters_exactly_what_client_sent_and_received() {
 
 #[tokio::test]
 async fn series_start_at_zero_and_end_with_tenant() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let values = || -> Vec<bool> {
         let text = server.node.monitoring.metrics.render();
         let own = text.lines().filter(|line| line.contains("tenant=\"shop\""));
@@ -102,7 +98,7 @@ async fn series_start_at_zero_and_end_with_tenant() {
         set_limits(&server, &[(Limit::Topics, 1)]).await;
         assert_eq!(metric(&server, "connections"), 1.0);
         assert!(metric(&server, "received_bytes_total") > 0.0);
-        server.quorum.commit(&[Tenant::removal("shop")]).await;
+        server.commit(&[Tenant::removal("shop")]).await;
     }
 }
 
@@ -160,7 +156,7 @@ async fn limits_invented_producer_ids() {
     let server = start(&[(Limit::ProducerIdRate, 1)]).await;
     let from = |id, base_sequence| {
         let producer = ProducerFields { id, epoch: 0, base_sequence };
-        batch(BatchOptions { producer, ..BatchOptions::default() }, server.clock.wall_ms(), &[b"v"])
+        batch(BatchOptions { producer, ..BatchOptions::default() }, server.now_ms(), &[b"v"])
     };
     let (mut client, mut id) = (server.connect().await, 0);
     let error = loop {
@@ -222,7 +218,7 @@ async fn reconnecting_escapes_neither_metering_nor_throttling() {
 
 #[tokio::test]
 async fn pipelined_produce_above_rate_pauses_connection() {
-    let server = Server::start(1, &[("flush.messages", "1")]).await;
+    let server = server::start(1, &[("flush.messages", "1")]).await;
     set_limits(&server, &[(Limit::SharedProducerByteRate, 600)]).await;
     let (user, request) = (connect_as(&server, "shop.a"), produce(0, records(&server, 5_000)));
     let (first, mut second) = (user.start(9, &request), user.start(9, &request));

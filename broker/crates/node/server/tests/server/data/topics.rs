@@ -5,11 +5,11 @@ use barnabas_wire::api::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, RequestCursor, TopicRequest,
 };
 
-use super::server::{Server, TOPIC};
+use super::server::{self, TOPIC};
 
 #[tokio::test]
 async fn distinguishes_invalid_from_unknown_topic() {
-    let server = Server::start(1, &[]).await;
+    let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let topic = |name: &str| TopicRequest { name: name.to_owned() };
     let topics = vec![topic("a b"), topic("missing")];
@@ -26,7 +26,7 @@ async fn distinguishes_invalid_from_unknown_topic() {
 
 /// Reads all pages. Returns the topic names and partition counts on each page.
 async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String, usize)>> {
-    let server = Server::start(3, &[]).await;
+    let server = server::start(3, &[]).await;
     let mut client = server.connect().await;
     let topics = names.iter().map(|name| TopicRequest { name: (*name).to_owned() }).collect();
     let mut request =

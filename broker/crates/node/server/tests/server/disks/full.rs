@@ -8,7 +8,7 @@ use barnabas_storage::{Origin, SimDisk};
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
-use super::{Broker, id};
+use super::{DiskBroker, id};
 use crate::support::TIMEOUT;
 
 fn data(base_offset: i64) -> EncodedBatch {
@@ -33,7 +33,7 @@ fn options() -> BatchOptions {
     BatchOptions { partition_leader_epoch: 0, ..BatchOptions::default() }
 }
 
-impl Broker {
+impl DiskBroker {
     /// Fills the volume with the records of another topic.
     async fn fill(&self) {
         self.create("filler", 1).await;
@@ -61,7 +61,7 @@ impl Broker {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leader_appends_marker_on_full_volume() {
-    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
     assert_eq!(broker.create_with("t", 1, &[("segment.ms", "1000")]).await, ErrorCode::NONE);
     let replica = broker.in_dir("/a");
     // Set the limit before the first append, which reads the free space.
@@ -78,7 +78,7 @@ async fn leader_appends_marker_on_full_volume() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn follower_stores_marker_and_preceding_records_on_full_volume() {
-    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
     broker.create("t", 1).await;
     let replica = broker.in_dir("/a");
     broker.fill().await;
@@ -102,7 +102,7 @@ async fn follower_stores_marker_and_preceding_records_on_full_volume() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn updates_space_report_without_appends() {
-    let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
     let until = async |expected: SpaceReport| {
         let reported =
             async { while broker.node.replicas.partitions.space_report().await != expected {} };

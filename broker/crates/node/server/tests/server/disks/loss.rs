@@ -16,7 +16,7 @@ use barnabas_wire::api::create_topics::{
 use barnabas_wire::api::elect_leaders::ElectLeadersRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{Broker, id};
+use super::{DiskBroker, id};
 
 /// A broker that exists in the metadata only.
 const OTHER: i32 = 2;
@@ -40,14 +40,8 @@ fn partition(image: &Image) -> Arc<PartitionImage> {
     Arc::clone(image.topics.by_name("t").unwrap().partition(0).unwrap())
 }
 
-async fn start(disk: &SimDisk) -> Broker {
-    Broker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await
-}
-
-async fn stop(broker: Broker) -> SimDisk {
-    let disk = broker.disk.clone();
-    broker.stop().await;
-    disk
+async fn start(disk: &SimDisk) -> DiskBroker {
+    DiskBroker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await
 }
 
 /// The disk of broker 1 after a clean stop. It led `t` as the only in-sync replica, and has three
@@ -95,10 +89,10 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         broker.produce(&replica).unwrap();
     }
     drop(replica);
-    stop(broker).await
+    broker.stop().await
 }
 
-impl Broker {
+impl DiskBroker {
     /// Unfences or fences the other broker.
     async fn set_other_fenced(&self, want_fence: bool) {
         let request = BrokerHeartbeatRequest {
@@ -127,7 +121,7 @@ async fn replica_with_data_loss_rejoins_as_follower() {
         lose(&disk);
         let broker = start(&disk).await;
         broker.assert_lost(why);
-        let broker = start(&stop(broker).await).await;
+        let broker = start(&broker.stop().await).await;
         broker.assert_lost(why);
 
         broker.set_other_fenced(false).await;
@@ -170,7 +164,7 @@ async fn elects_last_leader_after_files_are_restored() {
     disk.rename(log, backup).unwrap();
     let broker = start(&disk).await;
     broker.assert_lost("moved away");
-    let disk = stop(broker).await;
+    let disk = broker.stop().await;
     disk.rename(backup, log).unwrap();
     let broker = start(&disk).await;
     broker.until(|image| partition(image).leader == 1).await;
@@ -193,7 +187,7 @@ async fn replica_with_corrupt_log_is_not_elected() {
 async fn orphaned_index_is_not_data_loss() {
     let broker = start(&stopped(&[1, OTHER]).await).await;
     broker.in_dir("/a").delete_records(1).unwrap();
-    let disk = stop(broker).await;
+    let disk = broker.stop().await;
     remove_segment(&disk, 0);
     let broker = start(&disk).await;
     assert_eq!(partition(&broker.node.cluster.image.load()).leader, 1);

@@ -15,8 +15,8 @@ use barnabas_wire::api::write_txn_markers::{
 };
 use barnabas_wire::{ErrorCode, encode_request};
 
-use super::broker::{Broker, TOPIC};
-use super::client::{GROUP, commit, newest, wait_until_loaded};
+use super::broker::{self, TOPIC};
+use super::client::{GROUP, commit, newest};
 use crate::support::{Log, connection};
 
 /// Asserts that the audit log has exactly one entry, for this change.
@@ -31,8 +31,7 @@ fn assert_audited(log: &Log, api: &str, what: &str) {
 
 #[tokio::test]
 async fn audits_only_successful_offset_and_group_deletions() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let log = Log::start();
     let topic = |name: &str| OffsetDeleteRequestTopic {
@@ -57,8 +56,7 @@ async fn audits_only_successful_offset_and_group_deletions() {
 
 #[tokio::test]
 async fn moves_of_replicas_to_another_directory_are_audited() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let log = Log::start();
     let dir = |path: &str| AlterReplicaLogDir {
         path: path.into(),
@@ -71,8 +69,7 @@ async fn moves_of_replicas_to_another_directory_are_audited() {
 
 #[tokio::test]
 async fn audits_abort_markers_but_not_commit_markers() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let log = Log::start();
     let marker = |producer_id, transaction_result| WritableTxnMarker {
         producer_id,
@@ -88,8 +85,7 @@ async fn audits_abort_markers_but_not_commit_markers() {
 
 #[tokio::test]
 async fn audits_only_admin_aborts_on_inter_broker_listener() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let session = api::service(&broker.node).connect(ConnectionContext {
         is_internal: true,
         ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)

@@ -1,31 +1,26 @@
-//! A test broker that receives request frames directly, without sockets.
+//! A coordinator with one topic.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord, RemoveTopicRecord,
 };
-use barnabas_net::ListenerRole;
-use barnabas_partitions::LogDir;
 use barnabas_runtime::network::Dialer;
-use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::Node;
-use barnabas_server::access::{Principal, StandardAuthorizer};
 use barnabas_server::node::NodeParts;
+use barnabas_storage::SimDisk;
 use barnabas_storage::disk::CrashKind;
-use barnabas_storage::{Disk, SimDisk};
-use barnabas_wire::{Request, Uuid};
+use barnabas_wire::Uuid;
 
-use crate::support::{LocalClient, Member, Quorum, connection, parts, records};
+use super::client::wait_until_loaded;
+use crate::support::{Broker, Builder, Quorum, deny_by_default, dir_id, parts, records};
 
 pub(super) const NODE: i32 = 1;
 pub(super) const OTHER_NODE: i32 = 2;
 pub(super) const TOPIC: &str = "t";
 pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
 const OFFSETS_ID: Uuid = Uuid([8; 16]);
-const DIR_ID: Uuid = Uuid([9; 16]);
 
 /// Short delays and timeouts for group tests, and topology descriptions.
 const SETTINGS: [(&str, &str); 6] = [
@@ -40,86 +35,63 @@ const SETTINGS: [(&str, &str); 6] = [
     ("offsets.commit.timeout.ms", "100"),
 ];
 
-pub(super) struct Broker {
-    pub node: Arc<Node>,
-    pub disk: SimDisk,
-    connection: LocalClient,
-    quorum: Arc<Quorum>,
-    member: Member,
+/// Starts an empty broker that is the only replica of `__consumer_offsets`.
+pub(super) async fn start() -> Broker {
+    with_replicas(&[NODE]).await
+}
+
+/// Like [`start`], but waits until the groups are loaded.
+pub(super) async fn loaded() -> Broker {
+    let broker = start().await;
+    wait_until_loaded(&broker).await;
+    broker
+}
+
+/// Starts a broker with these in-sync replicas for `__consumer_offsets`. The first leads.
+pub(super) async fn with_replicas(replicas: &[i32]) -> Broker {
+    builder(SimDisk::new(1)).start(&metadata(replicas)).await
+}
+
+/// Starts a broker that uses `dialer` for all outgoing connections.
+pub(super) async fn with_dialer(dialer: Arc<dyn Dialer>) -> Broker {
+    let parts = NodeParts { dialer, config: SETTINGS.iter().collect(), ..parts() };
+    Builder::new(parts).on_sim_disk(SimDisk::new(1)).start(&metadata(&[NODE])).await
+}
+
+/// Starts a broker that enforces ACLs.
+pub(super) async fn with_acls() -> Broker {
+    let enforce = |node: &mut Node| node.security.authorizer = deny_by_default();
+    builder(SimDisk::new(1)).customize(enforce).start(&metadata(&[NODE])).await
+}
+
+/// Starts a broker before `__consumer_offsets` exists.
+pub(super) async fn without_offsets_topic() -> Broker {
+    builder(SimDisk::new(1)).start(&[register(NODE)]).await
 }
 
 impl Broker {
-    /// Starts an empty broker that is the only replica of `__consumer_offsets`.
-    pub(super) async fn start() -> Self {
-        Self::with(vec![NODE]).await
-    }
-
-    /// Starts a broker with these in-sync replicas for `__consumer_offsets`. The first leads.
-    pub(super) async fn with(replicas: Vec<i32>) -> Self {
-        Self::new(metadata(&replicas)).await
-    }
-
-    /// Starts a broker that uses `dialer` for all outgoing connections.
-    pub(super) async fn with_dialer(dialer: Arc<dyn Dialer>) -> Self {
-        let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
-        let parts = NodeParts { dialer, ..node_parts(&disk) };
-        let member = Member::join(Node::new(parts), &quorum).await;
-        quorum.commit(&metadata(&[NODE])).await;
-        Self::serve(disk, quorum, member)
-    }
-
-    /// Starts a broker that enforces ACLs.
-    pub(super) async fn with_acls() -> Self {
-        let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
-        let mut guarded = node(&disk);
-        let rules = AccessRules::new(SuperUsers::default(), false);
-        guarded.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
-        let member = Member::join(guarded, &quorum).await;
-        quorum.commit(&metadata(&[NODE])).await;
-        Self::serve(disk, quorum, member)
-    }
-
-    /// Starts a broker before `__consumer_offsets` exists.
-    pub(super) async fn without_offsets_topic() -> Self {
-        Self::new(vec![register(NODE)]).await
-    }
-
-    async fn new(metadata: Vec<MetadataRecord>) -> Self {
-        let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
-        let member = Member::join(node(&disk), &quorum).await;
-        quorum.commit(&metadata).await;
-        Self::serve(disk, quorum, member)
-    }
-
-    fn serve(disk: SimDisk, quorum: Arc<Quorum>, member: Member) -> Self {
-        let node = Arc::clone(&member.node);
-        let context = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
-        let connection = LocalClient::new(&node, context);
-        Self { node, disk, connection, quorum, member }
-    }
-
     /// Simulates `kill -9` and a restart.
     pub(super) async fn crash_and_restart(self) -> Self {
         let (disk, quorum) = self.kill();
-        let member = Member::join(node(&disk), &quorum).await;
-        Self::serve(disk, quorum, member)
+        builder(disk).join(&quorum).await
+    }
+
+    /// Like [`Self::crash_and_restart`], but waits until the groups are loaded.
+    pub(super) async fn crash_and_reload(self) -> Self {
+        let broker = self.crash_and_restart().await;
+        wait_until_loaded(&broker).await;
+        broker
     }
 
     /// Like [`Self::crash_and_restart`], but applies the last metadata change separately.
     pub(super) async fn crash_and_restart_lagging(self) -> Self {
         let (disk, quorum) = self.kill();
-        let member = Member::join_behind(node(&disk), &quorum).await;
-        Self::serve(disk, quorum, member)
+        builder(disk).join_behind(&quorum).await
     }
 
     fn kill(self) -> (SimDisk, Arc<Quorum>) {
-        self.quorum.remove(&self.member);
+        self.quorum.remove(&self.node);
         (self.disk.restart(CrashKind::Kill, 2), self.quorum)
-    }
-
-    /// Publishes more metadata.
-    pub(super) async fn apply(&self, records: Vec<MetadataRecord>) {
-        self.quorum.commit(&records).await;
     }
 
     /// Makes another broker lead all of `__consumer_offsets`.
@@ -139,18 +111,12 @@ impl Broker {
                 ..PartitionChangeRecord::default()
             })
         };
-        let records = topic.partitions.keys().map(change).collect();
-        self.apply(records).await;
+        self.commit(&Vec::from_iter(topic.partitions.keys().map(change))).await;
     }
 
     pub(super) async fn delete_topic(&self) {
         let topic_id = TOPIC_ID;
-        self.apply(vec![MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id })]).await;
-    }
-
-    /// Encodes and sends a request, and decodes the response.
-    pub(super) async fn call<R: Request>(&self, version: i16, request: &R) -> R::Response {
-        self.connection.call(version, request).await
+        self.commit(&[MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id })]).await;
     }
 }
 
@@ -162,19 +128,11 @@ fn metadata(replicas: &[i32]) -> Vec<MetadataRecord> {
     metadata
 }
 
-fn node(disk: &SimDisk) -> Node {
-    Node::new(node_parts(disk))
-}
-
-fn node_parts(disk: &SimDisk) -> NodeParts {
-    let path = Path::new("/data");
-    disk.create_dir(path).expect("directory should be created");
-    let dir =
-        LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).expect("log directory should open");
-    NodeParts { config: SETTINGS.iter().collect(), dirs: vec![Arc::new(dir)], ..parts() }
+fn builder(disk: SimDisk) -> Builder<'static> {
+    Builder::new(NodeParts { config: SETTINGS.iter().collect(), ..parts() }).on_sim_disk(disk)
 }
 
 fn register(broker_id: i32) -> MetadataRecord {
-    let log_dirs = vec![DIR_ID];
+    let log_dirs = vec![dir_id(NODE)];
     RegisterBrokerRecord { log_dirs, ..records::broker(broker_id, "host", 9092) }.into()
 }

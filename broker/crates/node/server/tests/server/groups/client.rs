@@ -16,7 +16,8 @@ use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupRequestAssignmen
 use barnabas_wire::{ErrorCode, Message};
 use bytes::Bytes;
 
-use super::broker::{Broker, TOPIC};
+use super::broker::TOPIC;
+use crate::support::Broker;
 
 pub(super) const GROUP: &str = "g";
 

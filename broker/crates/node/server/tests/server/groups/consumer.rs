@@ -14,19 +14,19 @@ use barnabas_wire::api::offset_commit::{
 use barnabas_wire::{ErrorCode, Uuid};
 use futures::FutureExt;
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, newest, wait_until_loaded};
-use crate::support::records;
+use crate::support::{Broker, records};
 
 /// A broker with this level of `group.version`.
 async fn start(feature_level: i16) -> Broker {
-    ready(Broker::start().await, feature_level).await
+    ready(broker::start().await, feature_level).await
 }
 
 /// Sets `group.version` and waits for the groups to load.
 async fn ready(broker: Broker, feature_level: i16) -> Broker {
     let feature = FeatureLevelRecord { name: "group.version".to_owned(), feature_level };
-    broker.apply(vec![feature.into()]).await;
+    broker.commit(&[feature.into()]).await;
     wait_until_loaded(&broker).await;
     broker
 }
@@ -88,8 +88,7 @@ async fn assignment_survives_coordinator_restart() {
     let epoch = joined.member_epoch;
     assert_eq!(commit(&broker, epoch).await, ErrorCode::NONE);
     assert_eq!(commit(&broker, epoch + 1).await, ErrorCode::STALE_MEMBER_EPOCH);
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     let next_response = heartbeat(&broker, &next(epoch)).await;
     assert_eq!((next_response.error_code, next_response.member_epoch), (ErrorCode::NONE, epoch));
     assert!(next_response.assignment.is_none(), "nothing has changed");
@@ -122,14 +121,14 @@ async fn matches_regex_against_all_topics() {
 async fn regex_matches_only_authorized_topics() {
     let topics = [(TOPIC, TOPIC_ID), ("other", Uuid([5; 16]))];
     for visible in [&topics[..1], &topics] {
-        let broker = ready(Broker::with_acls().await, 1).await;
+        let broker = ready(broker::with_acls().await, 1).await;
         let (name, id) = topics[1];
-        broker.apply(records::topic(name, id, 1, &[NODE])).await;
+        broker.commit(&records::topic(name, id, 1, &[NODE])).await;
         let read = records::grant(1, Operation::Read, ResourceType::Group, GROUP);
-        broker.apply(vec![read.into()]).await;
+        broker.commit(&[read.into()]).await;
         for (id, (name, _)) in (2..).zip(visible) {
             let describe = records::grant(id, Operation::Describe, ResourceType::Topic, name);
-            broker.apply(vec![describe.into()]).await;
+            broker.commit(&[describe.into()]).await;
         }
         let pattern = ConsumerGroupHeartbeatRequest {
             subscribed_topic_names: None,
@@ -156,7 +155,7 @@ async fn rejects_join_if_feature_is_disabled() {
 /// The other replica never fetches, so every write waits.
 #[tokio::test]
 async fn applies_leave_before_awaiting_earlier_writes() {
-    let broker = ready(Broker::with(vec![NODE, OTHER_NODE]).await, 1).await;
+    let broker = ready(broker::with_replicas(&[NODE, OTHER_NODE]).await, 1).await;
     let members = || {
         let shard = broker
             .node

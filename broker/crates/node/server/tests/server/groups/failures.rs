@@ -24,11 +24,11 @@ use barnabas_wire::api::offset_fetch::{
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use bytes::Bytes;
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC};
 use super::client::{
     GROUP, commit, committed, fetch_response, join, join_request, newest, sync, wait_until_loaded,
 };
-use crate::support::Log;
+use crate::support::{Broker, Log};
 
 async fn find(broker: &Broker, key_type: i8) -> (ErrorCode, i32) {
     let request = FindCoordinatorRequest {
@@ -42,7 +42,7 @@ async fn find(broker: &Broker, key_type: i8) -> (ErrorCode, i32) {
 
 #[tokio::test]
 async fn coordinator_is_unavailable_without_offsets_topic() {
-    let broker = Broker::without_offsets_topic().await;
+    let broker = broker::without_offsets_topic().await;
     assert_eq!(find(&broker, 0).await, (ErrorCode::COORDINATOR_NOT_AVAILABLE, -1));
     let joined = broker.call(9, &join_request("")).await;
     assert_eq!(joined.error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE);
@@ -50,14 +50,14 @@ async fn coordinator_is_unavailable_without_offsets_topic() {
 
 #[tokio::test]
 async fn unknown_coordinator_type_is_not_retriable() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     let (error, _) = find(&broker, 3).await;
     assert!(error != ErrorCode::NONE && !error.is_retriable());
 }
 
 #[tokio::test]
 async fn another_brokers_groups_are_not_served() {
-    let broker = Broker::with(vec![OTHER_NODE, NODE]).await;
+    let broker = broker::with_replicas(&[OTHER_NODE, NODE]).await;
     assert_eq!(find(&broker, 0).await, (ErrorCode::NONE, OTHER_NODE));
     let joined = broker.call(9, &join_request("")).await;
     assert_eq!(joined.error_code, ErrorCode::NOT_COORDINATOR);
@@ -65,8 +65,7 @@ async fn another_brokers_groups_are_not_served() {
 
 #[tokio::test]
 async fn rejects_commit_for_unknown_partitions() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let partition = |partition_index| OffsetCommitRequestPartition {
         partition_index,
         committed_offset: 1,
@@ -91,8 +90,7 @@ async fn rejects_commit_for_unknown_partitions() {
 
 #[tokio::test]
 async fn rejects_offset_delete_for_unknown_partitions() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let partition = |partition_index| OffsetDeleteRequestPartition { partition_index };
     let request = OffsetDeleteRequest {
@@ -112,7 +110,7 @@ async fn rejects_offset_delete_for_unknown_partitions() {
 
 #[tokio::test]
 async fn clients_cannot_write_to_offsets_topic() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     let request = ProduceRequest {
         acks: 1,
         topic_data: vec![TopicProduceData {
@@ -129,16 +127,14 @@ async fn clients_cannot_write_to_offsets_topic() {
 
 #[tokio::test]
 async fn loading_skips_unknown_records() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
     let clock = broker.node.clock.as_ref();
     let offsets = broker.node.replicas.partitions.all();
     for replica in offsets.iter().filter(|replica| replica.topic() == OFFSETS_TOPIC) {
         replica.produce(&junk(&broker), false, true, clock).expect("broker should be the leader");
     }
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(committed(&broker, GROUP).await, 3);
 }
 
@@ -151,8 +147,7 @@ fn junk(broker: &Broker) -> Bytes {
 
 /// Returns a broker with one stable member, and a second member's join request that will block.
 async fn with_waiting_member() -> (Broker, JoinGroupRequest) {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let first = join(&broker).await;
     sync(&broker, &first).await;
     let second = broker.call(9, &join_request("")).await;
@@ -198,7 +193,7 @@ async fn pending_join_does_not_block_shutdown() {
 
 #[tokio::test]
 async fn commit_waits_for_replication() {
-    let broker = Broker::with(vec![NODE, OTHER_NODE]).await;
+    let broker = broker::with_replicas(&[NODE, OTHER_NODE]).await;
     wait_until_loaded(&broker).await;
     // The other replica is in sync and never fetches.
     let error = commit(&broker, GROUP, TOPIC, 1).await;
@@ -214,8 +209,7 @@ async fn commit_waits_for_replication() {
 
 #[tokio::test]
 async fn does_not_serve_groups_from_failed_log_directory() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let failure = std::io::Error::other("the disk is gone");
     broker.node.replicas.partitions.dirs()[0].take_offline(&failure);
@@ -233,8 +227,7 @@ async fn does_not_serve_groups_from_failed_log_directory() {
 
 #[tokio::test]
 async fn deduplicates_repeated_request_entries() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
     let group_request = |partition_indexes: Vec<i32>| {
         let name = TOPIC.into();
@@ -258,8 +251,7 @@ async fn deduplicates_repeated_request_entries() {
 
 #[tokio::test]
 async fn rejects_offsets_of_unknown_topics() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let error = commit(&broker, GROUP, "missing", 1).await;
     assert_eq!(error, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     let all = OffsetFetchRequest {
@@ -275,8 +267,7 @@ async fn rejects_offsets_of_unknown_topics() {
 
 #[tokio::test]
 async fn disk_error_during_load_takes_log_directory_offline() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     broker.elect(-1).await;
     let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
@@ -294,8 +285,7 @@ async fn disk_error_during_load_takes_log_directory_offline() {
 
 #[tokio::test]
 async fn does_not_load_groups_from_corrupt_batch() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     broker.elect(-1).await;
     let replicas = broker.node.replicas.partitions.all();

@@ -7,9 +7,9 @@ use barnabas_server::lag::measure;
 use barnabas_wire::ErrorCode;
 use serde_json::json;
 
-use super::broker::{Broker, TOPIC};
-use super::client::{commit, join, sync, wait_until_loaded};
-use crate::support::Page;
+use super::broker::{self, TOPIC};
+use super::client::{commit, join, sync};
+use crate::support::{Broker, Page};
 
 fn has(broker: &Broker, expected: &str) -> bool {
     broker.node.metrics().lines().any(|line| line == expected)
@@ -36,8 +36,7 @@ fn produce_two(broker: &Broker) {
 
 #[tokio::test]
 async fn lag_follows_committed_offset() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     produce_two(&broker);
     let mut meter = LagMeter::default();
     for (offset, lag) in [(0, 2), (2, 0)] {
@@ -51,8 +50,7 @@ async fn lag_follows_committed_offset() {
 
 #[tokio::test]
 async fn dev_page_shows_lag() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let page = Page::for_node(&broker.node).await;
     assert_eq!(page.json("/api/groups").await, json!({"groups": [], "is_partial": false}));
     produce_two(&broker);
@@ -63,8 +61,7 @@ async fn dev_page_shows_lag() {
 
 #[tokio::test]
 async fn removes_series_of_deleted_topics_and_moved_groups() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, "reader", TOPIC, 0).await, ErrorCode::NONE);
     let mut meter = LagMeter::default();
     let of_topic = format!("{{consumergroup=\"reader\",topic=\"{TOPIC}\"");
@@ -81,8 +78,7 @@ async fn removes_series_of_deleted_topics_and_moved_groups() {
 
 #[tokio::test]
 async fn groups_and_rebalances_are_counted() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let joined = join(&broker).await;
     sync(&broker, &joined).await;
     let metrics = "kafka_server_group_coordinator_metrics";

@@ -16,11 +16,12 @@ use barnabas_wire::api::describe_groups::{DescribeGroupsRequest, DescribedGroup}
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 use barnabas_wire::api::list_groups::ListGroupsRequest;
 
-use super::broker::{Broker, NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, NODE, TOPIC, TOPIC_ID};
 use super::client::{
     GROUP, commit, committed, heartbeat, join, join_request, leave, newest, sync, sync_request,
     wait_until_loaded,
 };
+use crate::support::Broker;
 
 async fn describe(broker: &Broker) -> DescribedGroup {
     let request = DescribeGroupsRequest { groups: vec![GROUP.into()], ..Default::default() };
@@ -29,7 +30,7 @@ async fn describe(broker: &Broker) -> DescribedGroup {
 
 #[tokio::test]
 async fn consumer_finds_coordinator_joins_and_leaves() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     let request = FindCoordinatorRequest {
         coordinator_keys: vec![GROUP.into()],
         ..FindCoordinatorRequest::default()
@@ -53,8 +54,7 @@ async fn consumer_finds_coordinator_joins_and_leaves() {
 
 #[tokio::test]
 async fn second_member_waits_for_first() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let first = join(&broker).await;
     sync(&broker, &first).await;
     let second = join(&broker);
@@ -73,14 +73,12 @@ async fn second_member_waits_for_first() {
 
 #[tokio::test]
 async fn groups_and_offsets_survive_kill_9() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let joined = join(&broker).await;
     sync(&broker, &joined).await;
     assert_eq!(commit(&broker, "simple", TOPIC, 42).await, ErrorCode::NONE);
     let before = describe(&broker).await;
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(describe(&broker).await, before);
     assert_eq!(heartbeat(&broker, &joined).await, ErrorCode::NONE);
     let resynced = broker.call(5, &sync_request(&joined)).await;
@@ -92,8 +90,7 @@ async fn groups_and_offsets_survive_kill_9() {
 /// killed before it checkpoints the recovery point.
 #[tokio::test]
 async fn offsets_after_kafka_compaction_gap_survive_crash() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     let image = broker.node.cluster.image.load_full();
     let partition = partition_for(&image, GROUP).unwrap();
@@ -107,15 +104,13 @@ async fn offsets_after_kafka_compaction_gap_survive_crash() {
     assert_eq!(commit(&broker, GROUP, TOPIC, 7).await, ErrorCode::NONE);
     broker.disk.open(&path, OpenMode::Write).unwrap().truncate(size).unwrap();
     OffsetCheckpoint::Cleaner.store(&broker.disk, Path::new("/data"), &cleaned).unwrap();
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(committed(&broker, GROUP).await, 7);
 }
 
 #[tokio::test]
 async fn session_timeout_removes_member() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let mut request = join_request("");
     request.session_timeout_ms = 60;
     let first = broker.call(9, &request).await;
@@ -134,8 +129,7 @@ async fn session_timeout_removes_member() {
 
 #[tokio::test]
 async fn groups_are_listed_and_deleted() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     for group in ["a", "b", "c", "d"] {
         assert_eq!(commit(&broker, group, TOPIC, 1).await, ErrorCode::NONE);
     }
@@ -154,20 +148,17 @@ async fn groups_are_listed_and_deleted() {
 
 #[tokio::test]
 async fn topic_deletion_removes_offsets() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 7).await, ErrorCode::NONE);
     broker.delete_topic().await;
     assert_eq!(committed(&broker, GROUP).await, -1);
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(committed(&broker, GROUP).await, -1);
 }
 
 #[tokio::test]
 async fn group_survives_leader_epoch_bump() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let joined = join(&broker).await;
     broker.elect(NODE).await;
     sync(&broker, &joined).await;
@@ -184,7 +175,7 @@ fn first_partition(broker: &Broker) -> Arc<Replica> {
 /// At startup, a broker replays metadata from its earlier leader epochs.
 #[tokio::test]
 async fn stale_metadata_does_not_truncate_leader_epochs() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     let replica = first_partition(&broker);
     let append = || {
         let mut builder = BatchBuilder::new(BatchOptions::default());
@@ -201,7 +192,7 @@ async fn stale_metadata_does_not_truncate_leader_epochs() {
         leader: NODE,
         ..PartitionChangeRecord::default()
     };
-    broker.apply(vec![MetadataRecord::PartitionChange(leader_change)]).await;
+    broker.commit(&[MetadataRecord::PartitionChange(leader_change)]).await;
     append();
     let epochs = replica.log.epochs();
     assert_eq!(epochs.iter().map(|entry| entry.start_offset).collect::<Vec<_>>(), [0, 1]);
@@ -211,8 +202,7 @@ async fn stale_metadata_does_not_truncate_leader_epochs() {
 
 #[tokio::test]
 async fn offsets_are_loaded_from_compacted_log() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     for offset in 0..40 {
         for group in ["g", "h"] {
             assert_eq!(commit(&broker, group, TOPIC, offset).await, ErrorCode::NONE);
@@ -236,8 +226,7 @@ async fn offsets_are_loaded_from_compacted_log() {
     }
     let retained_bytes: u64 =
         broker.node.replicas.partitions.all().iter().map(|replica| replica.log.size()).sum();
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!((committed(&broker, "g").await, committed(&broker, "h").await), (39, 39));
     assert!(retained_bytes < 4_000, "{retained_bytes} bytes for two offsets");
 }

@@ -22,11 +22,11 @@ use barnabas_wire::api::write_txn_markers::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, committed};
 use super::peers::{Received, Requests, THIRD_NODE, with_peers};
 use super::producers::{COMMIT, V1, add_partition, end, ended, init, with_retries};
-use crate::support::records;
+use crate::support::{Broker, records};
 
 const REMOTE: &str = "remote";
 const REMOTE_ID: Uuid = Uuid([3; 16]);
@@ -34,8 +34,8 @@ const REMOTE_ID: Uuid = Uuid([3; 16]);
 /// A coordinator with one shard and a commit marker in flight to [`OTHER_NODE`].
 async fn committing() -> (Broker, Requests, Producer, Received) {
     let (broker, mut requests) = with_peers().await;
-    broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[NODE])).await;
-    broker.apply(records::topic(REMOTE, REMOTE_ID, 1, &[OTHER_NODE, THIRD_NODE])).await;
+    broker.commit(&records::topic("__transaction_state", Uuid([4; 16]), 1, &[NODE])).await;
+    broker.commit(&records::topic(REMOTE, REMOTE_ID, 1, &[OTHER_NODE, THIRD_NODE])).await;
     let producer = init(&broker).await;
     assert_eq!(add_partition(&broker, producer, REMOTE).await, ErrorCode::NONE);
     end(&broker, V1, producer, COMMIT).await.unwrap();
@@ -73,7 +73,7 @@ async fn commit_another(broker: &Broker) -> i64 {
 
 async fn elect(broker: &Broker, topic_id: Uuid, leader: i32) {
     let change = PartitionChangeRecord { partition_id: 0, topic_id, leader, ..Default::default() };
-    broker.apply(vec![change.into()]).await;
+    broker.commit(&[change.into()]).await;
 }
 
 fn only_marker(received: &Received) -> WritableTxnMarker {
@@ -114,7 +114,7 @@ async fn resends_marker_immediately_when_broker_is_fenced() {
     let (broker, mut requests, producer, first) = committing().await;
     elect(&broker, REMOTE_ID, THIRD_NODE).await;
     let fenced = RegisterBrokerRecord { fenced: true, ..records::broker(OTHER_NODE, "host", 9092) };
-    broker.apply(vec![fenced.into()]).await;
+    broker.commit(&[fenced.into()]).await;
     let second = requests.next().await;
     let retry = only_marker(&second);
     assert_eq!((second.to, retry.producer_id), (THIRD_NODE, producer.id));
@@ -149,7 +149,7 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
 
 #[tokio::test]
 async fn rejects_marker_superseded_by_retry() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     assert!(appends(&broker, 6, TOPIC_ID, 0).await);
     assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
     assert!(!appends(&broker, 6, TOPIC_ID, 0).await);
@@ -158,18 +158,18 @@ async fn rejects_marker_superseded_by_retry() {
 
 #[tokio::test]
 async fn admin_marker_number_does_not_block_coordinator() {
-    let broker = Broker::with_acls().await;
+    let broker = broker::with_acls().await;
     let grant = |id, operation| records::grant(id, operation, ResourceType::Cluster, "*");
-    broker.apply(vec![grant(1, Operation::Alter).into()]).await;
+    broker.commit(&[grant(1, Operation::Alter).into()]).await;
     assert!(appends(&broker, i64::MAX, TOPIC_ID, 0).await);
-    broker.apply(vec![grant(2, Operation::ClusterAction).into()]).await;
+    broker.commit(&[grant(2, Operation::ClusterAction).into()]).await;
     assert!(appends(&broker, 6, TOPIC_ID, 0).await);
     assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
 }
 
 #[tokio::test]
 async fn rejects_marker_with_stale_leader_epoch() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     elect(&broker, TOPIC_ID, -1).await;
     elect(&broker, TOPIC_ID, NODE).await;
     assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
@@ -182,7 +182,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
     let (broker, mut requests) = with_peers().await;
     let state_id = Uuid([4; 16]);
     broker
-        .apply(records::topic("__transaction_state", state_id, 1, &[OTHER_NODE, THIRD_NODE]))
+        .commit(&records::topic("__transaction_state", state_id, 1, &[OTHER_NODE, THIRD_NODE]))
         .await;
     let commit = async |committed_offset| {
         let partitions =
@@ -241,7 +241,9 @@ async fn verification_ends_when_its_coordinator_is_fenced_or_replaced() {
     let replaced = RegisterBrokerRecord { broker_epoch, ..registered() };
     for registration in [fenced, replaced] {
         let (broker, mut requests) = with_peers().await;
-        broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[OTHER_NODE])).await;
+        broker
+            .commit(&records::topic("__transaction_state", Uuid([4; 16]), 1, &[OTHER_NODE]))
+            .await;
         let image = broker.node.cluster.image.load_full();
         let producer = Producer { id: 7, epoch: 0 };
         let partitions = [TopicPartition { topic: TOPIC.into(), partition: 0 }];
@@ -256,7 +258,7 @@ async fn verification_ends_when_its_coordinator_is_fenced_or_replaced() {
         let verify = tokio::time::timeout(Duration::from_secs(20), verify);
         let fail = async {
             let pending = requests.next().await;
-            broker.apply(vec![registration.into()]).await;
+            broker.commit(&[registration.into()]).await;
             pending
         };
         let (errors, _pending) = tokio::join!(verify, fail);

@@ -13,9 +13,9 @@ use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::{mpsc, oneshot};
 
-use super::broker::{Broker, OTHER_NODE};
+use super::broker::{self, OTHER_NODE};
 use super::client::wait_until_loaded;
-use crate::support::records;
+use crate::support::{Broker, records};
 
 pub(super) const THIRD_NODE: i32 = 3;
 const THIRD_PORT: u16 = 9093;
@@ -37,8 +37,8 @@ struct Peers(mpsc::UnboundedSender<Received>);
 /// A broker in a cluster with [`OTHER_NODE`] and [`THIRD_NODE`].
 pub(super) async fn with_peers() -> (Broker, Requests) {
     let (sender, receiver) = mpsc::unbounded_channel();
-    let broker = Broker::with_dialer(Arc::new(Peers(sender))).await;
-    broker.apply(vec![records::broker(THIRD_NODE, "host", THIRD_PORT).into()]).await;
+    let broker = broker::with_dialer(Arc::new(Peers(sender))).await;
+    broker.commit(&[records::broker(THIRD_NODE, "host", THIRD_PORT).into()]).await;
     wait_until_loaded(&broker).await;
     (broker, Requests(receiver))
 }

@@ -9,7 +9,8 @@ use barnabas_partitions::AppendSource;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_storage::Origin;
 
-use super::broker::{Broker, OTHER_NODE};
+use super::broker::{self, OTHER_NODE};
+use crate::support::Broker;
 
 /// Has a negative hash, so the two placements select different partitions.
 const GROUP: &str = "orders";
@@ -25,7 +26,7 @@ async fn register(broker: &Broker, features: [&str; 3]) {
         features: features.map(feature).to_vec(),
         ..RegisterBrokerRecord::default()
     };
-    broker.apply(vec![MetadataRecord::RegisterBroker(other)]).await;
+    broker.commit(&[MetadataRecord::RegisterBroker(other)]).await;
 }
 
 fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, last_write_ms: i64) {
@@ -52,7 +53,7 @@ fn is_placed_by(broker: &Broker, placement: Placement) -> bool {
 
 #[tokio::test]
 async fn kafka_registrations_do_not_determine_placement() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     register(&broker, ["group.version", "kraft.version", "metadata.version"]).await;
     assert!(is_placed_by(&broker, Placement::Absolute));
     assert_eq!(level(&broker).await, 0);
@@ -60,7 +61,7 @@ async fn kafka_registrations_do_not_determine_placement() {
 
 #[tokio::test]
 async fn keeps_legacy_placement_during_upgrade() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     register(&broker, ["metadata.version", "kraft.version", "group.version"]).await;
     assert!(is_placed_by(&broker, Placement::Masked));
     assert_eq!(
@@ -72,7 +73,7 @@ async fn keeps_legacy_placement_during_upgrade() {
 
 #[tokio::test]
 async fn deleted_groups_do_not_determine_placement() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     append(&broker, Placement::Masked, Some(b"of the first releases"), 1);
     append(&broker, Placement::Absolute, Some(b"of Apache Kafka"), 2);
     append(&broker, Placement::Masked, None, 3);
@@ -81,7 +82,7 @@ async fn deleted_groups_do_not_determine_placement() {
 
 #[tokio::test]
 async fn uses_restored_placement_without_restart() {
-    let broker = Broker::start().await;
-    broker.apply(vec![legacy_placement_record()]).await;
+    let broker = broker::start().await;
+    broker.commit(&[legacy_placement_record()]).await;
     assert!(is_placed_by(&broker, Placement::Masked));
 }

@@ -29,9 +29,9 @@ use barnabas_wire::api::txn_offset_commit::{
 use barnabas_wire::{ErrorCode, Uuid};
 use futures::future::join_all;
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, fetch_response, wait_until_loaded};
-use crate::support::records;
+use crate::support::{Broker, records};
 
 const ID: &str = "payments";
 pub(super) const COMMIT: bool = true;
@@ -53,14 +53,16 @@ const V2: Versions = Versions { produce: 12, end: 5, offsets: 6 };
 
 /// A broker that coordinates all transactions.
 async fn start() -> Broker {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     coordinate_transactions(&broker).await;
     broker
 }
 
 /// Makes a broker the coordinator of all transactions.
 pub(super) async fn coordinate_transactions(broker: &Broker) {
-    broker.apply(records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE])).await;
+    broker
+        .commit(&records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE]))
+        .await;
     wait_until_loaded(broker).await;
 }
 
@@ -355,8 +357,7 @@ async fn offsets_become_visible_on_commit() {
 
 #[tokio::test]
 async fn offset_commit_reports_errors_by_topic_id() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let expected = [
         (Uuid([99; 16]), ErrorCode::UNKNOWN_TOPIC_ID),
         (TOPIC_ID, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
@@ -496,7 +497,7 @@ async fn lists_transactions_by_size_limited_pattern() {
 }
 
 async fn link(broker: &Broker, topic_id: Uuid, access: TopicAccess) {
-    broker.apply(vec![LinkedTopic { topic_id, access, ..LinkedTopic::default() }.record()]).await;
+    broker.commit(&[LinkedTopic { topic_id, access, ..LinkedTopic::default() }.record()]).await;
 }
 
 #[tokio::test]
@@ -505,7 +506,7 @@ async fn registry_rejects_producers_during_cutover() {
     let (_stop, stopped) = tokio::sync::watch::channel(false);
     let access = HttpListeners::new(&broker.node, stopped).cluster_access();
     broker.node.enable_schema_registry(Settings { takeover: false, max_bytes: 1 << 20 }, access);
-    broker.apply(records::topic("_schemas", id, 1, &[NODE])).await;
+    broker.commit(&records::topic("_schemas", id, 1, &[NODE])).await;
     link(&broker, id, TopicAccess::Sealing).await;
     let mut request = produce_request(&broker, init(&broker).await, 0);
     request.topic_data[0].name = "_schemas".into();
@@ -552,6 +553,6 @@ async fn marker_waits_for_failed_claim() {
         assert_eq!(end_offset(&broker, 0).await, 1);
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    broker.apply(vec![LinkedTopic::removal(TOPIC_ID)]).await;
+    broker.commit(&[LinkedTopic::removal(TOPIC_ID)]).await;
     assert_eq!(stable(&broker).await, 2);
 }

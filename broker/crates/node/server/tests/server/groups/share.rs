@@ -23,21 +23,21 @@ use barnabas_wire::api::share_group_heartbeat::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, newest, wait_until_loaded};
 use super::share_coordinator::{END, ShareCoordinator};
-use crate::support::{Log, records};
+use crate::support::{Broker, Log, records};
 
 const STATE_ID: Uuid = Uuid([6; 16]);
 
 /// Starts a broker at this `share.version`, with a mock share coordinator.
 async fn start(feature_level: i16) -> (Broker, Arc<ShareCoordinator>) {
     let coordinator = Arc::new(ShareCoordinator::default());
-    let broker = Broker::with_dialer(Arc::clone(&coordinator) as _).await;
+    let broker = broker::with_dialer(Arc::clone(&coordinator) as _).await;
     let feature = FeatureLevelRecord { name: "share.version".to_owned(), feature_level };
     let mut metadata = records::topic(SHARE_STATE_TOPIC, STATE_ID, 3, &[OTHER_NODE]);
     metadata.push(feature.into());
-    broker.apply(metadata).await;
+    broker.commit(&metadata).await;
     wait_until_loaded(&broker).await;
     (broker, coordinator)
 }
@@ -97,8 +97,7 @@ async fn initialized_assignment_survives_coordinator_restart() {
     let (broker, coordinator) = start(1).await;
     let epoch = join(&broker).await;
     assert_eq!(coordinator.states.lock().unwrap().len(), 2);
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     let next_response = heartbeat(&broker, epoch).await;
     assert_eq!((next_response.error_code, next_response.member_epoch), (ErrorCode::NONE, epoch));
     assert!(next_response.assignment.is_none(), "nothing has changed");

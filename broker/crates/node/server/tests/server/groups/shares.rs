@@ -27,12 +27,12 @@ use barnabas_wire::api::share_fetch::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, newest, wait_until_loaded};
 use super::producers::{
     ABORT, COMMIT, begin_transaction, coordinate_transactions, end_transaction,
 };
-use crate::support::records;
+use crate::support::{Broker, records};
 
 const STATE_ID: Uuid = Uuid([6; 16]);
 /// The group resource type.
@@ -42,11 +42,11 @@ const RELEASE: i8 = 2;
 
 /// A broker with a share group that starts with the first record.
 async fn start() -> Broker {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     let feature = FeatureLevelRecord { name: "share.version".to_owned(), feature_level: 1 };
     let mut metadata = records::topic(SHARE_STATE_TOPIC, STATE_ID, 3, &[NODE]);
     metadata.push(feature.into());
-    broker.apply(metadata).await;
+    broker.commit(&metadata).await;
     initialize(&broker, 1, 0).await;
     broker
 }
@@ -195,7 +195,7 @@ async fn read_committed_skips_aborted_and_open_transactions() {
         name: "share.isolation.level".to_owned(),
         value: Some("read_committed".to_owned()),
     };
-    broker.apply(vec![isolation.into()]).await;
+    broker.commit(&[isolation.into()]).await;
     // Each transaction takes two offsets: its record and its marker.
     for result in [ABORT, COMMIT] {
         let producer = begin_transaction(&broker).await;
@@ -221,7 +221,7 @@ async fn counts_acquisition_lock_timeouts() {
         name: "share.record.lock.duration.ms".to_owned(),
         value: Some("100".to_owned()),
     };
-    broker.apply(vec![brief.into()]).await;
+    broker.commit(&[brief.into()]).await;
     produce(&broker, 2).await;
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 1, 1)]);
     assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(0, 1, 2)]);
@@ -296,7 +296,7 @@ async fn throttled_fetch_still_returns_acquired_records() {
         value: 1.0,
         remove: false,
     };
-    broker.apply(vec![limit.into()]).await;
+    broker.commit(&[limit.into()]).await;
     let version = newest::<ShareFetchRequest>();
     let first = broker.call(version, &request("a", 0, &[])).await;
     assert_eq!(acquired(&first.responses[0].partitions[0]), [(0, 0, 1)]);
@@ -310,7 +310,7 @@ async fn throttled_fetch_still_returns_acquired_records() {
 async fn limits_partitions_with_records_per_response() {
     let broker = start().await;
     let (name, topic_id, partitions) = ("wide", Uuid([5; 16]), 70);
-    broker.apply(records::topic(name, topic_id, partitions, &[NODE])).await;
+    broker.commit(&records::topic(name, topic_id, partitions, &[NODE])).await;
     for partition in 0..partitions {
         let state = NewState { partition, state_epoch: 1, start_offset: 0 };
         initialize_in(&broker, topic_id, state).await;
@@ -351,7 +351,7 @@ async fn completes_fetch_once_loaded_partitions_reach_min_bytes() {
     for (min_bytes, expected) in [(1, 1), (2_000, 2)] {
         let broker = start().await;
         let (name, topic_id) = ("cold", Uuid([5; 16]));
-        broker.apply(records::topic(name, topic_id, 3, &[NODE])).await;
+        broker.commit(&records::topic(name, topic_id, 3, &[NODE])).await;
         for partition in 0..3 {
             let state = NewState { partition, state_epoch: 1, start_offset: 0 };
             initialize_in(&broker, topic_id, state).await;
@@ -465,7 +465,7 @@ async fn not_leader_error_includes_new_leader() {
         leader: OTHER_NODE,
         ..PartitionChangeRecord::default()
     });
-    broker.apply(vec![moved]).await;
+    broker.commit(&[moved]).await;
     let rejected = fetch(&broker, "a", 1, &[(0, 0, ACCEPT)]).await;
     let moved = ErrorCode::NOT_LEADER_OR_FOLLOWER;
     assert_eq!((rejected.acknowledge_error_code, rejected.error_code), (moved, moved));

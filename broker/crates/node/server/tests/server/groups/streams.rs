@@ -15,9 +15,9 @@ use barnabas_wire::api::streams_group_heartbeat::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, TOPIC};
+use super::broker::{self, TOPIC};
 use super::client::{GROUP, newest, wait_until_loaded};
-use crate::support::records;
+use crate::support::{Broker, records};
 
 const CHANGELOG: &str = "app-counts-changelog";
 /// The group resource type.
@@ -25,7 +25,7 @@ const GROUPS: i8 = 32;
 
 /// A broker with this level of `streams.version`, with no assignment delay.
 async fn start(feature_level: i16) -> Broker {
-    ready(Broker::start().await, feature_level).await
+    ready(broker::start().await, feature_level).await
 }
 
 /// Sets `streams.version` and waits for the groups to load.
@@ -41,7 +41,7 @@ async fn ready(broker: Broker, feature_level: i16) -> Broker {
         };
         records.push(config.into());
     }
-    broker.apply(records).await;
+    broker.commit(&records).await;
     wait_until_loaded(&broker).await;
     broker
 }
@@ -104,8 +104,7 @@ async fn creates_internal_topic_and_assigns_tasks() {
     assert_eq!(assigned.status, Some(Vec::new()));
     let all = TaskIds { subtopology_id: "0".into(), partitions: vec![0, 1] };
     assert_eq!(assigned.active_tasks, Some(vec![all]));
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     let next_response = heartbeat(&broker, &next(assigned.member_epoch)).await;
     assert_eq!((next_response.error_code, next_response.active_tasks), (ErrorCode::NONE, None));
     let request = StreamsGroupDescribeRequest {
@@ -130,7 +129,7 @@ async fn backs_off_after_failed_internal_topic_creation() {
     // A retry would succeed with a third broker.
     let third =
         RegisterBrokerRecord { log_dirs: vec![Uuid([3; 16])], ..records::broker(3, "host", 9092) };
-    broker.apply(vec![third.into()]).await;
+    broker.commit(&[third.into()]).await;
     let epoch = joined.member_epoch;
     for response in [joined, heartbeat(&broker, &next(epoch)).await] {
         let status = response.status.expect("status should be present");
@@ -142,13 +141,13 @@ async fn backs_off_after_failed_internal_topic_creation() {
 
 #[tokio::test]
 async fn internal_topics_require_create_permission() {
-    let broker = ready(Broker::with_acls().await, 1).await;
+    let broker = ready(broker::with_acls().await, 1).await;
     let acls = [
         records::grant(1, Operation::Read, ResourceType::Group, GROUP),
         records::grant(2, Operation::Describe, ResourceType::Topic, TOPIC),
         records::grant(3, Operation::Describe, ResourceType::Topic, CHANGELOG),
     ];
-    broker.apply(acls.map(MetadataRecord::from).into()).await;
+    broker.commit(&acls.map(MetadataRecord::from)).await;
     let exists = || broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_some();
     let joined = heartbeat(&broker, &first(TOPIC)).await;
     let status = joined.status.expect("status should be present");
@@ -156,7 +155,7 @@ async fn internal_topics_require_create_permission() {
     assert!(status[0].status_detail.contains(&rejection), "{status:?}");
     assert!(!exists());
     let create = records::grant(4, Operation::Create, ResourceType::Topic, CHANGELOG);
-    broker.apply(vec![create.into()]).await;
+    broker.commit(&[create.into()]).await;
     heartbeat(&broker, &next(joined.member_epoch)).await;
     assert!(exists());
 }
@@ -177,7 +176,7 @@ fn creation_quota(is_limited: bool) -> MetadataRecord {
 async fn internal_topics_use_mutation_quota() {
     const SECOND: &str = "app-sums-changelog";
     let broker = start(1).await;
-    broker.apply(vec![creation_quota(true)]).await;
+    broker.commit(&[creation_quota(true)]).await;
     let mut request = first(TOPIC);
     let topology = request.topology.as_mut().expect("topology should be present");
     let second = TopicInfo { name: SECOND.into(), ..TopicInfo::default() };
@@ -189,7 +188,7 @@ async fn internal_topics_use_mutation_quota() {
     let status = joined.status.expect("status should be present");
     let rejection = format!("Creation failed: {SECOND} (controller_mutation_rate quota exceeded");
     assert!(status[0].status_detail.contains(&rejection), "{status:?}");
-    broker.apply(vec![creation_quota(false)]).await;
+    broker.commit(&[creation_quota(false)]).await;
     heartbeat(&broker, &next(joined.member_epoch)).await;
     assert!(exists(SECOND));
 }
@@ -236,8 +235,7 @@ async fn asks_for_topology_description_again_after_restart() {
     for count in ["set_success_count 1", "set_error_count 0", "get_success_count 1"] {
         assert!(metrics.contains(&format!("topology_description_{count}\n")), "{count}");
     }
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(status(&broker, true).await, (1, false));
     assert!(heartbeat(&broker, &next(joined.member_epoch)).await.topology_description_required);
 }

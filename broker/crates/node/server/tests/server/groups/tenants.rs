@@ -5,15 +5,16 @@ use barnabas_metadata::usage::Meter;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{DeleteGroupsRequest, InitProducerIdRequest};
 
-use super::broker::{Broker, TOPIC};
+use super::broker::{self, TOPIC};
 use super::client::{commit, join, join_request, wait_until_loaded};
 use super::producers::{coordinate_transactions, with_retries};
+use crate::support::Broker;
 use crate::support::usage::{measure, tenant};
 
 #[tokio::test]
 async fn rejects_only_new_groups_at_limit() {
-    let broker = Broker::start().await;
-    broker.apply(vec![tenant("g", Limit::Groups, 1)]).await;
+    let broker = broker::start().await;
+    broker.commit(&[tenant("g", Limit::Groups, 1)]).await;
     wait_until_loaded(&broker).await;
     // Before and after the totals include the first group.
     for _ in 0..2 {
@@ -30,14 +31,14 @@ async fn rejects_only_new_groups_at_limit() {
 
 #[tokio::test]
 async fn rejects_only_new_transactional_ids_at_limit() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     coordinate_transactions(&broker).await;
-    broker.apply(vec![tenant("a", Limit::TransactionalIds, 1)]).await;
+    broker.commit(&[tenant("a", Limit::TransactionalIds, 1)]).await;
     assert_eq!(init(&broker, "a1").await, Ok(()));
     assert_eq!(init(&broker, "a2").await, Err(ErrorCode::POLICY_VIOLATION));
     assert_eq!(init(&broker, "b").await, Ok(()));
     assert_eq!(measure(&broker.node, Meter::TransactionalIds).await, 1);
-    broker.apply(vec![tenant("a", Limit::TransactionalIds, 0)]).await;
+    broker.commit(&[tenant("a", Limit::TransactionalIds, 0)]).await;
     assert_eq!(init(&broker, "a1").await, Ok(()));
 }
 

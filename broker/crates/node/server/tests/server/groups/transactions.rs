@@ -18,10 +18,10 @@ use barnabas_wire::api::list_transactions::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
-use super::client::{GROUP, commit, committed, fetch_response, wait_until_loaded};
+use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
+use super::client::{GROUP, commit, committed, fetch_response};
 use super::peers::{Requests, THIRD_NODE, with_peers};
-use crate::support::records;
+use crate::support::{Broker, records};
 
 const PRODUCER: i64 = 77;
 const STATE: &str = "__transaction_state";
@@ -103,13 +103,11 @@ fn state(status: u8, timeout_ms: i32, started_ms: i64, partition: i32) -> Encode
 #[tokio::test]
 async fn loads_transactional_offsets_only_if_committed() {
     for (kind, expected) in [(ControlType::Abort, 5), (ControlType::Commit, 9)] {
-        let broker = Broker::start().await;
-        wait_until_loaded(&broker).await;
+        let broker = broker::loaded().await;
         assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
         append(&broker, offset(9));
         append(&broker, marker(kind));
-        let broker = broker.crash_and_restart().await;
-        wait_until_loaded(&broker).await;
+        let broker = broker.crash_and_reload().await;
         assert_eq!(committed(&broker, GROUP).await, expected, "{kind:?}");
     }
 }
@@ -124,11 +122,10 @@ async fn migrated_with(
     topic: Vec<MetadataRecord>,
     state: impl FnOnce(i32) -> EncodedBatch,
 ) -> Broker {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
-    broker.apply(topic).await;
+    broker.commit(&topic).await;
     let partition = replica(&broker).key.partition;
     let state_replica = broker
         .node
@@ -137,9 +134,7 @@ async fn migrated_with(
         .by_name(&broker.node.cluster.image.load(), STATE, 0)
         .unwrap();
     append_to(&broker, &state_replica, state(partition));
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
-    broker
+    broker.crash_and_reload().await
 }
 
 /// Waits until the offsets partition has no open transaction.
@@ -216,7 +211,7 @@ async fn abort_waits_for_min_isr_without_reloading() {
         assert_eq!(listed.transaction_states[0].transaction_state, "Ongoing");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    broker.apply(min_in_sync("1")).await;
+    broker.commit(&min_in_sync("1")).await;
     assert_eq!(completed(&broker).await, "CompleteAbort");
 }
 
@@ -241,21 +236,20 @@ async fn elect_again(broker: &Broker) {
             leader,
             ..PartitionChangeRecord::default()
         };
-        broker.apply(vec![change.into()]).await;
+        broker.commit(&[change.into()]).await;
     }
 }
 
 #[tokio::test]
 async fn writes_markers_once_after_min_isr_is_restored() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
     let offsets = replica(&broker);
     let open_end = offsets.log.end_offset();
     // Commit the decision before the partition falls below its minimum ISR.
-    broker.apply(under_min_isr_topic()).await;
-    broker.apply(min_in_sync("1")).await;
+    broker.commit(&under_min_isr_topic()).await;
+    broker.commit(&min_in_sync("1")).await;
     listed(&broker).await;
     let state_replica = broker
         .node
@@ -264,14 +258,14 @@ async fn writes_markers_once_after_min_isr_is_restored() {
         .by_name(&broker.node.cluster.image.load(), STATE, 0)
         .unwrap();
     append_to(&broker, &state_replica, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
-    broker.apply(min_in_sync("2")).await;
+    broker.commit(&min_in_sync("2")).await;
     elect_again(&broker).await;
     listed(&broker).await;
     for _ in 0..100 {
         assert_eq!(offsets.log.end_offset(), open_end);
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    broker.apply(min_in_sync("1")).await;
+    broker.commit(&min_in_sync("1")).await;
     assert_eq!(completed(&broker).await, "CompleteCommit");
     assert_eq!(offsets.log.end_offset(), open_end + 1);
 }
@@ -288,31 +282,27 @@ async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
 /// The segment's age must not be taken as the transaction's age.
 #[tokio::test]
 async fn aborts_hanging_transaction_after_max_timeout() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert!(stays_open(&broker, &[0, 1, TIMEOUT_MAX_MS - 1, TIMEOUT_MAX_MS]).await);
     assert!(stays_open(&broker, &OVERDUE[..2]).await, "two checks have to agree");
     assert!(!stays_open(&broker, &OVERDUE).await);
     ended(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 5);
-    let broker = broker.crash_and_restart().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker.crash_and_reload().await;
     assert_eq!(committed(&broker, GROUP).await, 5);
 }
 
 #[tokio::test]
 async fn does_not_abort_transaction_in_linked_topic() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     let image = broker.node.cluster.image.load_full();
     let copy = broker.node.replicas.partitions.by_name(&image, TOPIC, 0).unwrap();
     append_to(&broker, &copy, offset(9));
     append(&broker, offset(9));
-    broker.apply(vec![LinkedTopic { topic_id: TOPIC_ID, ..LinkedTopic::default() }.record()]).await;
+    broker.commit(&[LinkedTopic { topic_id: TOPIC_ID, ..LinkedTopic::default() }.record()]).await;
     assert!(!stays_open(&broker, &OVERDUE).await, "other topics are still checked");
     assert_eq!(copy.log.end_offset(), 1);
 }
@@ -333,8 +323,8 @@ async fn with_remote_coordinator() -> (Broker, Requests) {
         leader: OTHER_NODE,
         ..PartitionChangeRecord::default()
     };
-    broker.apply(records::topic(STATE, STATE_ID, 1, &[THIRD_NODE, OTHER_NODE])).await;
-    broker.apply(vec![moved.into()]).await;
+    broker.commit(&records::topic(STATE, STATE_ID, 1, &[THIRD_NODE, OTHER_NODE])).await;
+    broker.commit(&[moved.into()]).await;
     append(&broker, offset(9));
     (broker, requests)
 }

@@ -10,14 +10,13 @@ use barnabas_wire::api::offset_fetch::{
 use barnabas_wire::api::sync_group::SyncGroupRequest;
 use barnabas_wire::{ErrorCode, Message, Uuid};
 
-use super::broker::{Broker, TOPIC, TOPIC_ID};
-use super::client::{GROUP, commit, join_request, sync_request, wait_until_loaded};
+use super::broker::{self, TOPIC, TOPIC_ID};
+use super::client::{GROUP, commit, join_request, sync_request};
 
 #[tokio::test]
 async fn every_version_of_joining_works() {
     for version in JoinGroupRequest::VERSIONS.iter() {
-        let broker = Broker::start().await;
-        wait_until_loaded(&broker).await;
+        let broker = broker::loaded().await;
         let rejected = broker.call(version, &join_request("ghost")).await;
         assert_eq!(rejected.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
         let mut joined = broker.call(version, &join_request("")).await;
@@ -52,8 +51,7 @@ fn commit_by_id(topic_id: Uuid, name: &str, offset: i64) -> OffsetCommitRequest 
 
 #[tokio::test]
 async fn every_version_commits() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     for version in OffsetCommitRequest::VERSIONS.iter() {
         let (id, name) = if version < 10 { (Uuid::ZERO, TOPIC) } else { (TOPIC_ID, "") };
         let request = commit_by_id(id, name, i64::from(version));
@@ -68,8 +66,7 @@ async fn every_version_commits() {
 
 #[tokio::test]
 async fn every_version_fetches_offsets() {
-    let broker = Broker::start().await;
-    wait_until_loaded(&broker).await;
+    let broker = broker::loaded().await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 42).await, ErrorCode::NONE);
     for version in 1..8 {
         let topic = OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0, 1] };

@@ -6,15 +6,13 @@ use std::sync::Arc;
 use barnabas_client::cluster::{Client, ClientConfig, ClientError, Isolation, LATEST};
 use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord};
 use barnabas_metadata::{EXTENSIONS_FEATURE, LiveConfig};
-use barnabas_partitions::LogDir;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::Machine;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::config::{BrokerConfig, Settings};
-use barnabas_server::node::{Identity, NodeParts};
+use barnabas_server::node::NodeParts;
 use barnabas_server::{Node, links};
-use barnabas_storage::{Disk, SimDisk};
-use barnabas_wire::Uuid;
+use barnabas_storage::SimDisk;
 use barnabas_wire::api::OffsetFetchRequest;
 use barnabas_wire::api::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -22,7 +20,7 @@ use barnabas_wire::api::offset_commit::{
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::support::{Member, Quorum, listen, parts, records};
+use crate::support::{Broker, Builder, Quorum, listen, parts, records};
 
 pub(super) const TOPIC: &str = "shop.orders";
 
@@ -40,7 +38,7 @@ offsets.topic.replication.factor=1
 
 pub(super) struct Cluster {
     pub quorum: Arc<Quorum>,
-    pub members: Vec<Member>,
+    pub members: Vec<Broker>,
     /// The link task of each member.
     pub tasks: Vec<JoinHandle<()>>,
     pub client: Client,
@@ -55,18 +53,10 @@ impl Cluster {
         let config = BrokerConfig::new(settings).unwrap();
         let (quorum, stop) = (Quorum::start().await, watch::Sender::new(false));
         let (mut members, mut tasks, mut bootstrap) = (Vec::new(), Vec::new(), Vec::new());
-        for id in [1_u8, 2] {
-            let (node_id, disk, path) = (i32::from(id), SimDisk::new(1), Path::new("/data"));
-            disk.create_dir(path).unwrap();
-            let dir = LogDir::open(Arc::new(disk), path, Uuid([id; 16]), 1).unwrap();
-            let mut node = Node::new(NodeParts {
-                identity: Identity { node_id, cluster_id: cluster_id.into() },
-                config: LiveConfig::new(config.file()),
-                dirs: vec![Arc::new(dir)],
-                ..parts()
-            });
-            change(&mut node);
-            let member = Box::pin(Member::join(node, &quorum)).await;
+        for node_id in [1, 2] {
+            let parts = NodeParts { config: LiveConfig::new(config.file()), ..parts() };
+            let builder = Builder::new(parts).identity(node_id, cluster_id).customize(change);
+            let member = builder.on_sim_disk(SimDisk::new(1)).join(&quorum).await;
             let port = listen(&member.node, "PLAINTEXT", &stop).port();
             let features = vec![BrokerFeature {
                 name: EXTENSIONS_FEATURE.to_owned(),

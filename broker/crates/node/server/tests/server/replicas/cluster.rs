@@ -1,6 +1,5 @@
 //! Brokers 0, 1 and 2 in separate racks, with one single-partition topic.
 
-use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -8,25 +7,23 @@ use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::PartitionImage;
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord};
-use barnabas_partitions::{LogDir, PartitionKey, Replica};
+use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::network::TcpDialer;
 use barnabas_runtime::{Clock, SystemClock};
 use barnabas_server::Node;
 use barnabas_server::follower::replicate;
-use barnabas_server::node::{Identity, NodeParts};
-use barnabas_storage::{ReadRequest, RealDisk};
+use barnabas_server::node::NodeParts;
+use barnabas_storage::ReadRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
 use barnabas_wire::api::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
 };
 use barnabas_wire::{Request as WireRequest, Uuid, VersionRange};
 use bytes::Bytes;
-use tempfile::TempDir;
-use tokio::runtime::{Builder, Runtime};
-use tokio::sync::watch;
+use tokio::runtime::{self, Runtime};
 
-use crate::support::{Member, Quorum, listen, parts, records};
+use crate::support::{Broker, Builder, Quorum, parts, records};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
@@ -39,15 +36,12 @@ pub(super) struct Cluster {
     quorum: Arc<Quorum>,
     nodes: Vec<RunningNode>,
     peers: Peers,
-    _dirs: Vec<TempDir>,
 }
 
 struct RunningNode {
-    member: Member,
-    port: u16,
+    broker: Broker,
     /// A runtime of its own, because aborting a task does not wait for the fetchers it spawned.
     replication: Mutex<Option<Runtime>>,
-    _stop: watch::Sender<bool>,
 }
 
 impl Cluster {
@@ -58,14 +52,13 @@ impl Cluster {
 
     /// As [`Cluster::start`], with properties of the brokers.
     pub(super) async fn start_with(configs: &[(&str, &str)], settings: &[(&str, &str)]) -> Self {
-        let dirs: Vec<TempDir> = (0..NODES).map(|_| tempfile::tempdir().unwrap()).collect();
         let quorum = Quorum::start().await;
         let mut nodes = Vec::new();
         let mut metadata: Vec<MetadataRecord> = Vec::new();
-        for (id, dir) in (0..NODES).zip(&dirs) {
-            let running = RunningNode::start(id, dir.path(), settings, &quorum).await;
+        for id in 0..NODES {
+            let running = RunningNode::start(id, settings, &quorum).await;
             let rack = Some(format!("rack-{id}"));
-            let broker = records::broker(id, "127.0.0.1", running.port);
+            let broker = records::broker(id, "127.0.0.1", running.broker.address().port());
             metadata.push(RegisterBrokerRecord { rack, ..broker }.into());
             nodes.push(running);
         }
@@ -74,7 +67,7 @@ impl Cluster {
         metadata.extend(records::configs(TOPIC, configs));
         quorum.commit(&metadata).await;
         let peers = Peers::new(Arc::new(TcpDialer), "test".into());
-        let cluster = Self { quorum, nodes, peers, _dirs: dirs };
+        let cluster = Self { quorum, nodes, peers };
         for id in 0..NODES {
             cluster.node(id).cluster.broker_epoch.send_replace(records::epoch_of(id));
         }
@@ -82,7 +75,7 @@ impl Cluster {
     }
 
     pub(super) fn node(&self, id: i32) -> Arc<Node> {
-        Arc::clone(&self.running(id).member.node)
+        Arc::clone(&self.running(id).broker.node)
     }
 
     fn running(&self, id: i32) -> &RunningNode {
@@ -130,7 +123,7 @@ impl Cluster {
     }
 
     pub(super) fn address(&self, id: i32) -> PeerAddress {
-        PeerAddress { id, host: "127.0.0.1".into(), port: self.running(id).port }
+        PeerAddress { id, host: "127.0.0.1".into(), port: self.running(id).broker.address().port() }
     }
 
     pub(super) async fn produce(
@@ -199,20 +192,11 @@ impl Cluster {
 }
 
 impl RunningNode {
-    async fn start(id: i32, dir: &Path, settings: &[(&str, &str)], quorum: &Arc<Quorum>) -> Self {
-        let dir_id = Uuid([u8::try_from(id).unwrap() + 1; 16]);
-        let log_dir = LogDir::open(Arc::new(RealDisk), dir, dir_id, 1).unwrap();
-        let node = Node::new(NodeParts {
-            identity: Identity { node_id: id, cluster_id: "cluster".into() },
-            config: settings.iter().collect(),
-            dirs: vec![Arc::new(log_dir)],
-            ..parts()
-        });
-        let member = Member::join(node, quorum).await;
-        let stop = watch::Sender::new(false);
-        let port = listen(&member.node, "PLAINTEXT", &stop).port();
-        let replication = Some(start_replication(Arc::clone(&member.node)));
-        Self { member, port, replication: Mutex::new(replication), _stop: stop }
+    async fn start(id: i32, settings: &[(&str, &str)], quorum: &Arc<Quorum>) -> Self {
+        let builder = Builder::new(NodeParts { config: settings.iter().collect(), ..parts() });
+        let broker = builder.identity(id, "cluster").on_real_disk().join(quorum).await;
+        let replication = Some(start_replication(Arc::clone(&broker.node)));
+        Self { broker, replication: Mutex::new(replication) }
     }
 }
 
@@ -225,7 +209,8 @@ impl Drop for RunningNode {
 }
 
 fn start_replication(node: Arc<Node>) -> Runtime {
-    let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let runtime =
+        runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     runtime.spawn(replicate(node));
     runtime
 }

@@ -9,7 +9,7 @@ use barnabas_server::access::{Authorizer, Operation, Requester, Resource, Resour
 use barnabas_server::api::ROUTES;
 use barnabas_wire::{ApiKey, ErrorCode};
 
-use super::broker::Broker;
+use super::broker;
 
 /// Denies everything and records each check.
 #[derive(Debug, Default)]
@@ -359,7 +359,7 @@ fn codes(response: &str) -> (BTreeSet<String>, BTreeSet<String>) {
 async fn every_api_denies_like_apache_kafka() {
     let authorizer = Arc::new(DenyAll::default());
     let broker =
-        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
+        broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     let mut checks = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {
@@ -396,7 +396,7 @@ async fn every_api_denies_like_apache_kafka() {
 /// Tools such as MirrorMaker always query ACLs, and tolerate SECURITY_DISABLED.
 #[tokio::test]
 async fn acl_apis_return_security_disabled_without_authorizer() {
-    let broker = Broker::start(|_| {}).await;
+    let broker = broker::start(|_| {}).await;
     for key in [ApiKey::DescribeAcls, ApiKey::CreateAcls, ApiKey::DeleteAcls] {
         let route =
             ROUTES.iter().find(|route| route.key() == key).expect("request should be accepted");

@@ -8,15 +8,15 @@ use barnabas_metadata::record::{
     AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
 };
 use barnabas_net::ListenerRole;
-use barnabas_security::acl::{AccessRules, SuperUsers};
-use barnabas_server::access::{Authorizer, Operation, ResourceType, StandardAuthorizer};
+use barnabas_server::Node;
+use barnabas_server::access::{Authorizer, Operation, ResourceType};
 use barnabas_server::api::ROUTES;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::{ApiKey, ErrorCode};
 
 use super::access::{Denial, denial, permissions};
-use super::broker::{Broker, TOPIC, TOPIC_ID};
-use crate::support::records;
+use super::broker::{self, TOPIC, TOPIC_ID};
+use crate::support::{deny_by_default, records};
 
 /// Permissions that a request needs after its top-level authorization succeeds.
 fn additional_permissions(key: ApiKey) -> &'static [(Operation, ResourceType)] {
@@ -48,12 +48,15 @@ fn grant(
     delta.finish(Provenance::default()).0.acls
 }
 
+fn enforce_acls(node: &mut Node) {
+    node.security.authorizer = deny_by_default();
+}
+
 #[tokio::test]
 async fn apis_require_same_acls_as_apache_kafka() {
-    let rules = AccessRules::new(SuperUsers::default(), false);
-    let authorizer = Arc::new(StandardAuthorizer::new(rules));
+    let authorizer = deny_by_default();
     let broker =
-        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
+        broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {
             let (key, version) = (route.key(), route.versions().max);
@@ -81,17 +84,14 @@ async fn apis_require_same_acls_as_apache_kafka() {
 
 #[tokio::test]
 async fn revoked_acl_applies_to_idle_partition() {
-    let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
     let granted = records::grant(1, Operation::Read, ResourceType::Topic, TOPIC);
     let revoked = RemoveAccessControlEntryRecord { id: granted.id };
-    let with_acls =
-        |node: &mut barnabas_server::Node| node.security.authorizer = Arc::new(authorizer);
-    let broker = Broker::start_with(vec![granted.into()], with_acls).await;
+    let broker = broker::start_with(&[granted.into()], enforce_acls).await;
     let partitions = vec![FetchPartition::default()];
     let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
     let mut next = FetchRequest { session_epoch: 0, topics, ..FetchRequest::default() };
     let mut fetch = async || {
-        let response = broker.call(13, &next).await;
+        let response = broker.local("PLAINTEXT", ListenerRole::Broker).call(13, &next).await;
         (next.session_id, next.topics) = (response.session_id, Vec::new());
         next.session_epoch += 1;
         response.responses
@@ -99,7 +99,7 @@ async fn revoked_acl_applies_to_idle_partition() {
     for _ in 0..4 {
         fetch().await;
     }
-    assert_eq!(broker.node().replicas.sessions.lock().unwrap().idle_partitions(), 1);
+    assert_eq!(broker.node.replicas.sessions.lock().unwrap().idle_partitions(), 1);
     broker.commit(&[revoked.into()]).await;
     let denied = fetch().await;
     assert_eq!(denied[0].partitions[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
@@ -107,17 +107,13 @@ async fn revoked_acl_applies_to_idle_partition() {
 
 #[tokio::test]
 async fn revoked_acl_applies_to_implicit_session() {
-    let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
     let granted = records::grant(1, Operation::Read, ResourceType::Topic, TOPIC);
     let revoked = RemoveAccessControlEntryRecord { id: granted.id };
-    let with_acls =
-        |node: &mut barnabas_server::Node| node.security.authorizer = Arc::new(authorizer);
-    let broker = Broker::start_with(vec![granted.into()], with_acls).await;
+    let broker = broker::start_with(&[granted.into()], enforce_acls).await;
     let partitions = vec![FetchPartition::default(); 8];
     let topics = vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }];
     let request = FetchRequest { topics, ..FetchRequest::default() };
-    let connection = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let fetch = async || connection.call(13, &request).await.responses[0].partitions[0].error_code;
+    let fetch = async || broker.call(13, &request).await.responses[0].partitions[0].error_code;
     for _ in 0..4 {
         assert_eq!(fetch().await, ErrorCode::NONE);
     }

@@ -22,9 +22,9 @@ use barnabas_wire::{ErrorCode, Request, SecretBytes};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-use super::broker::Broker;
+use super::broker;
 use super::sasl::SaslFixture;
-use crate::support::LocalClient;
+use crate::support::{Broker, LocalClient};
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
@@ -60,7 +60,7 @@ impl Authorizer for Grants {
 
 async fn start() -> (Broker, Arc<Grants>) {
     let grants = Arc::new(Grants::default());
-    let broker = Broker::start(|node| node.security.authorizer = Arc::clone(&grants) as _).await;
+    let broker = broker::start(|node| node.security.authorizer = Arc::clone(&grants) as _).await;
     (broker, grants)
 }
 
@@ -70,7 +70,7 @@ async fn call<R: Request>(
     version: i16,
     request: &R,
 ) -> R::Response {
-    let connection = broker.connect_as(principal.clone(), "SSL", ListenerRole::Broker);
+    let connection = broker.local_as(principal.clone(), "SSL", ListenerRole::Broker);
     connection.call(version, request).await
 }
 
@@ -189,7 +189,7 @@ async fn token_apis_reject_token_and_anonymous_principals() {
 
 #[tokio::test]
 async fn tokens_are_disabled_without_secret_key() {
-    let broker = Broker::start(|node| node.security.tokens = DelegationTokens::default()).await;
+    let broker = broker::start(|node| node.security.tokens = DelegationTokens::default()).await;
     let describe = DescribeDelegationTokenRequest { owners: None };
     let response = call(&broker, &Principal::user("ann"), 3, &describe).await;
     assert_eq!(response.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);

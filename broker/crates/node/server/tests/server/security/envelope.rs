@@ -10,9 +10,8 @@ use barnabas_metadata::Image;
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
 use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_quorum::QuorumView;
-use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::Node;
-use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
+use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::controller_link::{
     ControllerLink, ControllerScope, ControllerUnavailable, ForwardOutcome, QuorumState,
 };
@@ -26,9 +25,11 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use super::broker::Broker;
+use super::broker;
 use super::charges::RecordingQuotas;
-use crate::support::{LocalClient, Log, connection, frame, parts, records};
+use crate::support::{
+    Broker, Builder, LocalClient, Log, connection, deny_by_default, frame, parts, records,
+};
 
 const CLIENT_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
 const NODE_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
@@ -38,13 +39,13 @@ const VERSION: i16 = 7;
 /// A controller that allows `User:ann` to create topic `new` from [`CLIENT_IP`]. `User:broker` is a
 /// node.
 async fn controller() -> Broker {
-    let metadata = vec![
+    let metadata = [
         grant(1, (ResourceType::Topic, "new"), ("User:ann", "10.0.0.9"), Operation::Create),
         grant(2, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction),
         grant(3, (ResourceType::Topic, "new"), ("Group:oauth:p:a", "*"), Operation::Create),
         records::broker(1, "127.0.0.1", 9092).into(),
     ];
-    Broker::start_with(metadata, |node| node.security.authorizer = deny_by_default()).await
+    broker::start_with(&metadata, |node| node.security.authorizer = deny_by_default()).await
 }
 
 pub(super) fn grant(
@@ -66,18 +67,15 @@ pub(super) fn grant(
     entry.into()
 }
 
-/// Allows nothing without ACLs.
-pub(super) fn deny_by_default() -> Arc<StandardAuthorizer> {
-    Arc::new(StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false)))
+fn node_without_acls() -> Arc<Node> {
+    Builder::new(parts()).customize(|node| node.security.authorizer = deny_by_default()).build()
 }
 
 /// A broker without ACLs that forwards to `controller`.
 fn broker(controller: &Broker, loses_first: bool) -> Arc<Node> {
-    let mut node = Node::new(parts());
-    node.security.authorizer = deny_by_default();
-    let node = Arc::new(node);
+    let node = node_without_acls();
     let link = MockLink {
-        controller: Arc::clone(controller.node()),
+        controller: Arc::clone(&controller.node),
         image: Arc::clone(&node.cluster.image),
         loses_next: AtomicBool::new(loses_first),
     };
@@ -178,9 +176,9 @@ async fn authorizes_forwarded_request_as_original_user() {
     assert_eq!(create(&broker, "ann", CLIENT_IP, "other").await, denied);
     // ClusterAction does not grant permission to create topics.
     assert_eq!(create(&broker, "broker", CLIENT_IP, "new").await, denied);
-    assert!(controller.node().cluster.image.load().topics.by_name("new").is_none());
+    assert!(controller.node.cluster.image.load().topics.by_name("new").is_none());
     assert_eq!(create(&broker, "ann", CLIENT_IP, "new").await, ErrorCode::NONE);
-    assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
+    assert!(controller.node.cluster.image.load().topics.by_name("new").is_some());
     let audited = log.lines("barnabas_server::audit");
     let has_all = |line: &String, parts: &[&str]| parts.iter().all(|part| line.contains(part));
     let denial = ["refused", "User:bob", "10.0.0.9", "app", "CreateTopics"];
@@ -200,11 +198,11 @@ async fn forwarded_request_succeeds_despite_lost_response() {
 #[tokio::test]
 async fn forwarded_request_is_charged_for_its_own_time_only() {
     let charges = Arc::new(RecordingQuotas::default());
-    let controller = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
+    let controller = broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
     // Simulate earlier work for other users on the same connection.
     connection.busy.measure(|| std::thread::sleep(Duration::from_millis(100)));
-    let session = LocalClient::new(controller.node(), connection);
+    let session = LocalClient::new(&controller.node, connection);
     let started = Instant::now();
     session.call(0, &envelope(frame(VERSION, &creation("new")))).await;
     assert_eq!(charges.users(), ["ann"]);
@@ -220,7 +218,7 @@ async fn forwards_groups() {
         let principal = Principal::user("bob").with_groups([group.to_owned()]);
         let client = connection(principal, "PLAINTEXT", ListenerRole::Broker);
         LocalClient::new(&broker, client).call(VERSION, &creation("new")).await;
-        let exists = controller.node().cluster.image.load().topics.by_name("new").is_some();
+        let exists = controller.node.cluster.image.load().topics.by_name("new").is_some();
         assert_eq!(exists, expected, "{group}");
     }
 }
@@ -244,7 +242,7 @@ fn envelope(request_data: Bytes) -> EnvelopeRequest {
 async fn rejects_invalid_envelopes_like_apache_kafka() {
     let controller = controller().await;
     let send = async |user: &str, envelope: EnvelopeRequest| {
-        let sender = connect(controller.node(), ListenerRole::Controller, user, CLIENT_IP);
+        let sender = connect(&controller.node, ListenerRole::Controller, user, CLIENT_IP);
         let response = sender.call(0, &envelope).await;
         assert_eq!(response.response_data.is_some(), response.error_code == ErrorCode::NONE);
         response.error_code
@@ -283,9 +281,9 @@ async fn rejects_invalid_envelopes_like_apache_kafka() {
     let mut unknown = request.to_vec();
     unknown[..4].copy_from_slice(&[0, 19, 0, 99]);
     assert_eq!(send("broker", envelope(unknown.into())).await, ErrorCode::UNSUPPORTED_VERSION);
-    assert!(controller.node().cluster.image.load().topics.by_name("new").is_none());
+    assert!(controller.node.cluster.image.load().topics.by_name("new").is_none());
     assert_eq!(send("broker", good).await, ErrorCode::NONE);
-    assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
+    assert!(controller.node.cluster.image.load().topics.by_name("new").is_some());
 }
 
 /// Permission to forward does not confer the permissions of the forwarded users.
@@ -293,7 +291,7 @@ async fn rejects_invalid_envelopes_like_apache_kafka() {
 async fn node_has_only_its_own_permissions() {
     let controller = controller().await;
     for user in ["ann", "broker"] {
-        let sender = connect(controller.node(), ListenerRole::Controller, user, CLIENT_IP);
+        let sender = connect(&controller.node, ListenerRole::Controller, user, CLIENT_IP);
         let response = sender.call(VERSION, &creation("other")).await;
         assert_eq!(response.topics[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "{user}");
     }
@@ -301,9 +299,7 @@ async fn node_has_only_its_own_permissions() {
 
 #[tokio::test]
 async fn controller_returns_not_controller_until_acls_are_loaded() {
-    let mut node = Node::new(parts());
-    node.security.authorizer = deny_by_default();
-    let node = Arc::new(node);
+    let node = node_without_acls();
     let envelope = EnvelopeRequest::default();
     let broker = connect(&node, ListenerRole::Controller, "broker", NODE_IP);
     assert_eq!(broker.call(0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);

@@ -12,8 +12,8 @@ use barnabas_wire::api::ApiVersionsRequest;
 use barnabas_wire::{ApiKey, Arbitrary, Request, Source, Uuid, Vocabulary};
 use tokio::time::timeout;
 
-use super::broker::{Broker, DIR_ID, NODE, TOPIC, TOPIC_ID};
-use crate::support::{TIMEOUT, frame, records};
+use super::broker::{self, NODE, TOPIC, TOPIC_ID};
+use crate::support::{Broker, TIMEOUT, dir_id, frame, records};
 
 /// Number of requests per API version.
 const REQUESTS: usize = 6;
@@ -47,7 +47,7 @@ async fn extreme_requests_get_response_or_disconnect() {
 /// Sends requests of one API to a new broker. Returns the number of responses.
 async fn check<R: Request + Arbitrary + Debug>() -> usize {
     let Some(route) = ROUTES.iter().find(|route| route.key() == R::KEY) else { return 0 };
-    let mut broker = Broker::start_with(metadata(), |_| {}).await;
+    let mut broker = broker::start_with(&metadata(), |_| {}).await;
     let mut source = Source::edge_cases(SEED, VOCABULARY);
     let mut responses = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
@@ -71,7 +71,7 @@ async fn gets_response<R: Request + Debug>(
     version: i16,
     request: &R,
 ) -> bool {
-    let session = broker.connect("PLAINTEXT", role);
+    let session = broker.local("PLAINTEXT", role);
     let Ok(pending) = session.0.start(frame(version, request)) else { return false };
     if matches!(R::KEY, ApiKey::Fetch | ApiKey::ShareFetch) {
         return timeout(WAIT, pending).await.is_ok_and(|response| response.is_ok());
@@ -84,7 +84,7 @@ async fn gets_response<R: Request + Debug>(
 
 /// Records for an unfenced broker and all coordinator topics.
 fn metadata() -> Vec<MetadataRecord> {
-    let log_dirs = vec![DIR_ID];
+    let log_dirs = vec![dir_id(NODE)];
     let broker = RegisterBrokerRecord { log_dirs, ..records::broker(NODE, "host", 9092) };
     let mut metadata: Vec<MetadataRecord> = vec![broker.into()];
     for (id, name) in [(1, OFFSETS_TOPIC), (2, TRANSACTIONS_TOPIC), (3, SHARE_STATE_TOPIC)] {

@@ -15,13 +15,12 @@ use barnabas_http_api::{
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_net::{ListenerConfig, ListenerRole, bind};
 use barnabas_runtime::network::{Dialer, SocketBuffers, TcpDialer, TcpNetwork};
-use barnabas_server::Node;
 use barnabas_server::access::{
     Operation, Principal, QuotaHandles, Quotas, Requester, Resource, ResourceType, Usage,
 };
 use barnabas_server::config::{BrokerConfig, Settings};
 use barnabas_server::http_api::HttpListeners;
-use barnabas_server::node::{HttpApis, Identity, NodeParts};
+use barnabas_server::node::HttpApis;
 use barnabas_wire::api::EnvelopeRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 use futures::future::BoxFuture;
@@ -30,9 +29,11 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
-use super::broker::Broker;
-use super::envelope::{deny_by_default, grant};
-use crate::support::{LocalClient, Member, Quorum, TIMEOUT, listen, parts, records, wire};
+use super::broker;
+use super::envelope::grant;
+use crate::support::{
+    Broker, Builder, LocalClient, Quorum, TIMEOUT, deny_by_default, parts, records, wire,
+};
 
 const KIND: ApiKind = ApiKind::RestProxy;
 const CONFIG: &str = "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\n\
@@ -97,7 +98,7 @@ struct TwoBrokers {
     api: Arc<EchoApi>,
     addresses: Vec<PeerAddress>,
     http: Vec<SocketAddr>,
-    running: (Arc<Quorum>, Vec<(Member, HttpListeners)>, watch::Sender<bool>),
+    running: (Arc<Quorum>, Vec<(Broker, HttpListeners)>, watch::Sender<bool>),
 }
 
 impl TwoBrokers {
@@ -107,13 +108,13 @@ impl TwoBrokers {
         let (api, mut members, mut addresses) = (Arc::<EchoApi>::default(), Vec::new(), Vec::new());
         let mut http = Vec::new();
         for id in [1, 2] {
-            let identity = Identity { node_id: id, cluster_id: "cluster".into() };
-            let mut node = Node::new(NodeParts { identity, ..parts() });
-            node.http_apis = HttpApis::new("PLAINTEXT", [KIND]);
-            node.security.authorizer = deny_by_default();
-            node.security.quotas = Arc::new(Policy);
-            let member = Member::join(node, &quorum).await;
-            let port = listen(&member.node, "PLAINTEXT", &stop).port();
+            let builder = Builder::new(parts()).identity(id, "cluster").customize(|node| {
+                node.http_apis = HttpApis::new("PLAINTEXT", [KIND]);
+                node.security.authorizer = deny_by_default();
+                node.security.quotas = Arc::new(Policy);
+            });
+            let member = builder.join(&quorum).await;
+            let port = member.address().port();
             quorum.commit(&[records::broker(id, "127.0.0.1", port).into()]).await;
             let socket = ListenerConfig {
                 name: KIND.name().into(),
@@ -234,14 +235,18 @@ async fn accepts_one_delegation_from_brokers_only() {
         (Some(KIND), "broker", "PLAINTEXT", None),
         (None, "broker", "INTERNAL", None),
     ] {
-        let acl =
-            grant(1, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction);
-        let broker = Broker::start_with(vec![acl], |node| {
+        let acls = [grant(
+            1,
+            (ResourceType::Cluster, "*"),
+            ("User:broker", "*"),
+            Operation::ClusterAction,
+        )];
+        let broker = broker::start_with(&acls, |node| {
             node.security.authorizer = deny_by_default();
             node.http_apis = HttpApis::new("INTERNAL", api);
         });
         let broker = broker.await;
-        let session = broker.connect_as(Principal::user(user), listener, ListenerRole::Broker);
+        let session = broker.local_as(Principal::user(user), listener, ListenerRole::Broker);
         assert_eq!(delegate(&session, &caller("broker", 9)).await, expected, "{user} {listener}");
         assert_eq!(session.0.is_delegated(), expected == Some(ErrorCode::NONE));
         assert_ne!(delegate(&session, &caller("admin", 9)).await, Some(ErrorCode::NONE));

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{AclsImage, Delta, Provenance};
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
-use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{
     Authorizer, Operation, Principal, Requester, Resource, ResourceType, StandardAuthorizer,
 };
@@ -13,7 +12,8 @@ use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, ReplicaState};
 use barnabas_wire::api::{FetchRequest, InitProducerIdRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, TOPIC, TOPIC_ID};
+use super::broker::{self, TOPIC, TOPIC_ID};
+use crate::support::deny_by_default;
 
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
@@ -47,8 +47,7 @@ fn acls(entries: &[AccessControlEntryRecord]) -> AclsImage {
 }
 
 fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
-    let rules = AccessRules::new(SuperUsers::default(), false);
-    let authorizer = Arc::new(StandardAuthorizer::new(rules));
+    let authorizer = deny_by_default();
     authorizer.apply(&acls(entries));
     authorizer
 }
@@ -58,8 +57,7 @@ fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
 async fn read_permission_does_not_allow_follower_fetch() {
     let read = entry(1, (Operation::Read, ResourceType::Topic), ALLOW);
     let broker =
-        Broker::start_with(vec![read.into()], |node| node.security.authorizer = authorizer(&[]))
-            .await;
+        broker::start_with(&[read.into()], |node| node.security.authorizer = authorizer(&[])).await;
     for version in [12, 17] {
         for (replica, expected) in
             [(-1, ErrorCode::NONE), (2, ErrorCode::TOPIC_AUTHORIZATION_FAILED)]
@@ -85,9 +83,9 @@ async fn read_permission_does_not_allow_follower_fetch() {
 async fn transactional_id_requires_its_own_acl() {
     let idempotent = entry(1, (Operation::IdempotentWrite, ResourceType::Cluster), ALLOW);
     let write = entry(2, (Operation::Write, ResourceType::Topic), ALLOW);
-    let metadata = vec![idempotent.into(), write.into()];
+    let metadata = [idempotent.into(), write.into()];
     let broker =
-        Broker::start_with(metadata, |node| node.security.authorizer = authorizer(&[])).await;
+        broker::start_with(&metadata, |node| node.security.authorizer = authorizer(&[])).await;
     let request = InitProducerIdRequest {
         transactional_id: Some("payments".to_owned()),
         transaction_timeout_ms: 1000,

@@ -16,7 +16,7 @@ use barnabas_wire::api::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use super::broker::{Broker, TOPIC};
+use super::broker::{self, TOPIC};
 
 const MANY: i32 = 1_000;
 
@@ -45,7 +45,7 @@ impl Authorizer for CountingAuthorizer {
 async fn denies_all_partitions_with_one_check() {
     let authorizer = Arc::new(CountingAuthorizer::default());
     let broker =
-        Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
+        broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
     let denied = vec![ErrorCode::TOPIC_AUTHORIZATION_FAILED; MANY as usize];
 
     let partitions = (0..MANY).map(|index| DeleteRecordsPartition {
@@ -72,7 +72,7 @@ async fn denies_all_partitions_with_one_check() {
 #[tokio::test]
 async fn deduplicates_config_resource_types() {
     const TOPICS: i8 = 2;
-    let broker = Broker::start(|_| {}).await;
+    let broker = broker::start(|_| {}).await;
     let request = ListConfigResourcesRequest { resource_types: vec![TOPICS; MANY as usize] };
     let listed = broker.call(1, &request).await.config_resources;
     let names: Vec<&str> = listed.iter().map(|resource| resource.resource_name.as_str()).collect();
@@ -81,8 +81,8 @@ async fn deduplicates_config_resource_types() {
 
 #[tokio::test]
 async fn oversized_describe_request_closes_connection() {
-    let broker = Broker::start(|_| {}).await;
+    let broker = broker::start(|_| {}).await;
     let groups = vec!["g".repeat(32_000); 530];
     let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
-    assert!(broker.connect("PLAINTEXT", ListenerRole::Broker).start(5, &request).await.is_err());
+    assert!(broker.local("PLAINTEXT", ListenerRole::Broker).start(5, &request).await.is_err());
 }

@@ -4,18 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_net::{ConnectionContext, ListenerRole};
-use barnabas_security::acl::{AccessRules, SuperUsers};
-use barnabas_server::access::{
-    Principal, QuotaHandles, Quotas, Requester, StandardAuthorizer, Usage,
-};
+use barnabas_server::access::{Principal, QuotaHandles, Quotas, Requester, Usage};
 use barnabas_server::api::ROUTES;
 use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{ApiKey, Decoder, Encoder, Frame, Message, Request, encode_request};
 
-use super::broker::Broker;
+use super::broker;
 use super::charges::RecordingQuotas;
 use super::samples;
-use crate::support::{LocalClient, connection};
+use crate::support::{Broker, LocalClient, connection, deny_by_default};
 
 const THROTTLE_MS: i32 = 1_234;
 
@@ -30,7 +27,7 @@ impl Quotas for ThrottleAll {
 
 #[tokio::test]
 async fn every_response_contains_throttle_time() {
-    let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
+    let broker = broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     let mut throttled = 0;
     macro_rules! visit {
         ($($request:ident)*) => {$(
@@ -78,10 +75,10 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
 async fn follower_fetch_time_is_not_charged_to_next_request() {
     const WORK: Duration = Duration::from_millis(1);
     let charges = Arc::new(RecordingQuotas::default());
-    let broker = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
+    let broker = broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
     let busy = connection.busy.clone();
-    let session = LocalClient::new(broker.node(), connection);
+    let session = LocalClient::new(&broker.node, connection);
     let follower = FetchRequest { replica_id: 2, ..FetchRequest::default() };
     let fetch = encode_request(13, 1, None, &follower).unwrap();
     let metadata = encode_request(12, 2, None, &MetadataRequest::default()).unwrap();
@@ -113,8 +110,7 @@ const INTER_BROKER_APIS: [(ApiKey, i16); 11] = [
 /// Whether a request on the inter-broker listener is throttled.
 async fn is_throttled_internally(broker: &Broker, frame: Frame) -> bool {
     let context = connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker);
-    let client =
-        LocalClient::new(broker.node(), ConnectionContext { is_internal: true, ..context });
+    let client = LocalClient::new(&broker.node, ConnectionContext { is_internal: true, ..context });
     let response =
         client.0.start(frame.bytes.slice(4..)).expect("request should be accepted").await;
     !response.expect("broker should respond").throttle.is_zero()
@@ -127,7 +123,7 @@ fn fetch_as(replica_id: i32) -> Frame {
 
 #[tokio::test]
 async fn inter_broker_listener_exempts_only_broker_requests() {
-    let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
+    let broker = broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     for (key, version) in INTER_BROKER_APIS {
         assert!(!is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
     }
@@ -142,10 +138,9 @@ async fn inter_broker_listener_exempts_only_broker_requests() {
 
 #[tokio::test]
 async fn acting_as_broker_requires_cluster_action() {
-    let broker = Broker::start(|node| {
+    let broker = broker::start(|node| {
         node.security.quotas = Arc::new(ThrottleAll);
-        let rules = AccessRules::new(SuperUsers::default(), false);
-        node.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
+        node.security.authorizer = deny_by_default();
     })
     .await;
     for (key, version) in INTER_BROKER_APIS {

@@ -25,9 +25,9 @@ use barnabas_wire::{ErrorCode, SecretBytes};
 use bytes::Bytes;
 use tokio::time::{Instant, timeout};
 
-use super::broker::Broker;
+use super::broker;
 use super::charges::RecordingQuotas;
-use crate::support::LocalClient;
+use crate::support::{Broker, LocalClient};
 
 const CONFIG: &str = r#"
 process.roles=broker,controller
@@ -120,8 +120,8 @@ impl SaslFixture {
         let (clock, recorder) =
             (Arc::new(ManualClock::default()), Arc::new(RecordingAuthorizer::default()));
         let charges = Arc::new(RecordingQuotas::default());
-        let users = ScramMechanism::ALL.map(credential).to_vec();
-        let broker = Broker::start_with(users, |node| {
+        let users = ScramMechanism::ALL.map(credential);
+        let broker = broker::start_with(&users, |node| {
             node.security.sasl = config.sasl;
             node.clock = Arc::clone(&clock) as _;
             node.security.authorizer = Arc::clone(&recorder) as _;
@@ -131,13 +131,13 @@ impl SaslFixture {
     }
 
     pub(super) fn connect(&self) -> LocalClient {
-        self.broker.connect("CLIENTS", ListenerRole::Broker)
+        self.broker.local("CLIENTS", ListenerRole::Broker)
     }
 
     /// Asserts the value of the failed-authentication metric.
     fn assert_failures(&self, count: u32) {
         let name = "kafka_server_socket_server_metrics_failed_authentication_total";
-        let metrics = self.broker.node().monitoring.metrics.render();
+        let metrics = self.broker.node.monitoring.metrics.render();
         let counted: Vec<_> = metrics.lines().filter(|line| line.starts_with(name)).collect();
         assert_eq!(counted, [format!("{name}{{listener=\"CLIENTS\"}} {count}")]);
     }
@@ -243,9 +243,9 @@ async fn broker_authenticates_to_controller_with_scram() {
         panic!("expected fixed credentials: {login:?}")
     };
     let controller = SaslFixture::new(CONTROLLER).await;
-    let client = controller.broker.connect("CONTROLLER", ListenerRole::Controller);
+    let client = controller.broker.local("CONTROLLER", ListenerRole::Controller);
     let heartbeat = BrokerHeartbeatRequest::default();
-    let unauthenticated = controller.broker.connect("CONTROLLER", ListenerRole::Controller);
+    let unauthenticated = controller.broker.local("CONTROLLER", ListenerRole::Controller);
     assert!(unauthenticated.try_call(0, &heartbeat).await.is_err());
     let (user, password) = (&login.user, login.password.reveal());
     let (response, _) =

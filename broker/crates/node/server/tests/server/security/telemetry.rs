@@ -17,8 +17,8 @@ use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-use super::broker::Broker;
-use crate::support::LocalClient;
+use super::broker;
+use crate::support::{Broker, LocalClient};
 
 /// Resource type of client metrics subscriptions.
 const CLIENT_METRICS: i8 = 16;
@@ -29,7 +29,7 @@ struct Client(LocalClient);
 
 impl Client {
     async fn connect(broker: &Broker) -> Self {
-        let client = Self(broker.connect("PLAINTEXT", ListenerRole::Broker));
+        let client = Self(broker.local("PLAINTEXT", ListenerRole::Broker));
         client.is_offered_telemetry().await;
         client
     }
@@ -89,7 +89,7 @@ fn gzip(bytes: &[u8]) -> Bytes {
 
 #[tokio::test]
 async fn enforces_push_size_and_rate_limits() {
-    let broker = Broker::start_with(subscription(), |_| {}).await;
+    let broker = broker::start_with(&subscription(), |_| {}).await;
     let client = Client::connect(&broker).await;
     assert!(!client.is_offered_telemetry().await, "no collector is configured");
     let push = client.subscribe().await;
@@ -102,7 +102,7 @@ async fn enforces_push_size_and_rate_limits() {
     let last = PushTelemetryRequest { terminating: true, ..next };
     assert_eq!(client.call(&last).await.error_code, ErrorCode::NONE);
     assert_eq!(client.call(&last).await.error_code, ErrorCode::INVALID_REQUEST);
-    let rendered = broker.node().monitoring.metrics.render();
+    let rendered = broker.node.monitoring.metrics.render();
     assert!(rendered.contains("kafka_server_client_metrics_throttle_count 1"), "{rendered}");
 }
 
@@ -112,7 +112,7 @@ async fn forwards_client_metrics_to_collector() {
     let address = listener.local_addr().expect("listener should have an address");
     let url = Url::parse(&format!("http://{address}/v1/metrics")).expect("test input should parse");
     let settings = CollectorSettings { url, tls: None };
-    let broker = Broker::start_with(subscription(), |node| {
+    let broker = broker::start_with(&subscription(), |node| {
         let metrics = node.monitoring.metrics.telemetry.clone();
         let collector = Collector::new(settings, Arc::new(TcpDialer), Vec::new(), metrics);
         node.monitoring.telemetry.collector =
@@ -120,7 +120,7 @@ async fn forwards_client_metrics_to_collector() {
     })
     .await;
     let collector =
-        broker.node().monitoring.telemetry.collector.clone().expect("collector should be set");
+        broker.node.monitoring.telemetry.collector.clone().expect("collector should be set");
     let running = tokio::spawn(collector.run());
     let client = Client::connect(&broker).await;
     assert!(client.is_offered_telemetry().await);

@@ -1,30 +1,26 @@
 //! The permissions to read and change tenants, user owners and console sign-outs.
 
-use std::sync::Arc;
-
 use barnabas_client::cluster::link_wire::BACKUP_RESOURCE;
 use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
-use barnabas_security::acl::{AccessRules, SuperUsers};
-use barnabas_server::access::{Operation, ResourceType, StandardAuthorizer};
+use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use super::broker::Broker;
-use crate::support::records;
+use super::broker;
+use crate::support::{Broker, deny_by_default, records};
 
 const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 
 async fn start() -> Broker {
-    let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
     let tenants = [("own", "principal=User:ANONYMOUS"), ("other", "")]
         .map(|(name, text)| Tenant::parse(name, text).expect("tenant should parse").record());
-    Broker::start_with(tenants.into(), |node| node.security.authorizer = Arc::new(authorizer)).await
+    broker::start_with(&tenants, |node| node.security.authorizer = deny_by_default()).await
 }
 
 async fn describe(broker: &Broker, resource_type: i8, name: &str) -> Result<String, ErrorCode> {

@@ -9,8 +9,8 @@ use barnabas_security::Principal;
 use barnabas_security::sasl::Mechanism;
 use barnabas_server::config::{BrokerConfig, Settings};
 
-use super::broker::Broker;
-use super::envelope::deny_by_default;
+use super::broker;
+use crate::support::deny_by_default;
 
 const CONFIG: &str = r#"
 process.roles=broker,controller
@@ -35,17 +35,18 @@ async fn connection_counts_for_tenant_once_authenticated() {
         limits: [(Limit::Connections, 1)].into(),
         ..Tenant::default()
     };
-    let broker = Broker::start_with(vec![tenant.record()], |node| {
+    let metadata = [tenant.record()];
+    let broker = broker::start_with(&metadata, |node| {
         node.security.sasl = config.sasl;
         node.security.authorizer = deny_by_default();
     });
     let broker = broker.await;
-    let [first, second] = [(); 2].map(|()| broker.connect("CLIENTS", ListenerRole::Broker));
+    let [first, second] = [(); 2].map(|()| broker.local("CLIENTS", ListenerRole::Broker));
     first.authenticate(Mechanism::Plain, "alice", "pencil").await.unwrap();
-    let counters = broker.node().monitoring.metrics.tenants.get("shop").unwrap();
+    let counters = broker.node.monitoring.metrics.tenants.get("shop").unwrap();
     assert!(counters.received_bytes.load(Ordering::Relaxed) > 0, "the exchange should count");
     let error = second.authenticate(Mechanism::Plain, "alice", "pencil").await.unwrap_err();
     assert!(error.to_string().contains("limit of 1 connections"), "{error}");
     let certified = Principal::user("alice");
-    assert!(broker.connect_as(certified, "TLS", ListenerRole::Broker).0.admit().is_err());
+    assert!(broker.local_as(certified, "TLS", ListenerRole::Broker).0.admit().is_err());
 }

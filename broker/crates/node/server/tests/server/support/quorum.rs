@@ -17,8 +17,6 @@ use barnabas_server::controller_link::{
 };
 use futures::future::BoxFuture;
 
-use super::Member;
-
 /// `delegation.token.secret.key` of the controller.
 pub(crate) const TOKEN_SECRET: &str = "secret of tests";
 
@@ -65,9 +63,9 @@ impl Quorum {
         self.nodes.lock().unwrap().push(Arc::clone(node));
     }
 
-    /// Stops publishing metadata to the member.
-    pub(crate) fn remove(&self, member: &Member) {
-        self.nodes.lock().unwrap().retain(|node| !Arc::ptr_eq(node, &member.node));
+    /// Stops publishing metadata to the node.
+    pub(crate) fn remove(&self, removed: &Arc<Node>) {
+        self.nodes.lock().unwrap().retain(|node| !Arc::ptr_eq(node, removed));
     }
 
     /// Commits records, bypassing the controller, and applies them on all nodes.

@@ -18,7 +18,7 @@ use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::task::JoinSet;
 
-use super::{TIMEOUT, member, parts};
+use super::{Builder, TIMEOUT, broker, parts};
 
 /// Longer than any test, so that no test depends on periodic heartbeats and no session expires.
 const NEVER: Duration = Duration::from_secs(24 * 3600);
@@ -34,18 +34,13 @@ impl StandaloneBroker {
     pub(crate) async fn start(dirs: &[(&Path, Uuid)], mut metadata: MetadataOptions) -> Self {
         metadata.controller.session_timeout_ms = NEVER.as_secs() * 1000;
         let clock = Arc::clone(&metadata.clock);
-        let mut parts = NodeParts { clock, ..parts() };
+        let mut builder = Builder::new(NodeParts { clock, ..parts() });
         for (path, id) in dirs {
-            let disk = &metadata.disk;
-            let opened = disk.create_dir(path).map_err(Into::into);
-            match opened.and_then(|()| LogDir::open(Arc::clone(disk), path, *id, 1)) {
-                Ok(dir) => parts.dirs.push(Arc::new(dir)),
-                Err(_) => parts.absent_dirs.push(path.to_path_buf()),
-            }
+            builder = builder.log_dir(Arc::clone(&metadata.disk), path, *id);
         }
-        let registration = registration(&parts.dirs);
-        let node = Arc::new(Node::new(parts));
-        let tasks = member::tasks(&node);
+        let node = builder.build();
+        let registration = registration(node.replicas.partitions.dirs());
+        let tasks = broker::tasks(&node);
         let options = LifecycleOptions {
             registration: Some(registration),
             controller_listeners: Vec::new(),

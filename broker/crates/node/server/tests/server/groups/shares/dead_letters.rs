@@ -35,7 +35,7 @@ async fn prepare(broker: Broker, feature_level: i16) -> Broker {
     metadata.push(
         records::grant(3, Operation::ClusterAction, ResourceType::Cluster, "kafka-cluster").into(),
     );
-    broker.apply(metadata).await;
+    broker.commit(&metadata).await;
     set_topic(&broker, ENABLE, "true").await;
     set_group(&broker, DEAD_LETTER_TOPIC, DLQ).await;
     set_group(&broker, "errors.deadletterqueue.copy.record.enable", "true").await;
@@ -52,7 +52,7 @@ async fn set(broker: &Broker, resource: ConfigResource, name: &str, value: &str)
         name: name.to_owned(),
         value: Some(value.to_owned()),
     };
-    broker.apply(vec![record.into()]).await;
+    broker.commit(&[record.into()]).await;
 }
 
 async fn set_group(broker: &Broker, name: &str, value: &str) {
@@ -126,7 +126,7 @@ fn rejected(offset: i64, suffix: &str) -> String {
 
 #[tokio::test]
 async fn writes_rejected_and_exhausted_records() {
-    let broker = prepare(Broker::start().await, 2).await;
+    let broker = prepare(broker::start().await, 2).await;
     set_group(&broker, "share.delivery.count.limit", "2").await;
     reject(&broker).await;
     leave_and_await_eviction(&broker).await;
@@ -139,7 +139,7 @@ async fn writes_rejected_and_exhausted_records() {
 
 #[tokio::test]
 async fn writes_nothing_at_share_version_1() {
-    let broker = prepare(Broker::start().await, 1).await;
+    let broker = prepare(broker::start().await, 1).await;
     reject(&broker).await;
     leave_and_await_eviction(&broker).await;
     assert_eq!(counter(&broker, "totalproducerequests"), 0);
@@ -147,7 +147,7 @@ async fn writes_nothing_at_share_version_1() {
 
 #[tokio::test]
 async fn pending_letters_survive_restart_and_deletion_of_source() {
-    let broker = prepare(Broker::start().await, 2).await;
+    let broker = prepare(broker::start().await, 2).await;
     set_topic(&broker, ENABLE, "false").await;
     reject(&broker).await;
     await_failure(&broker).await;
@@ -167,7 +167,7 @@ async fn pending_letters_survive_restart_and_deletion_of_source() {
 
 #[tokio::test]
 async fn resumes_pending_letters_after_fetch_that_does_not_wait() {
-    let broker = prepare(Broker::start().await, 2).await;
+    let broker = prepare(broker::start().await, 2).await;
     set_topic(&broker, ENABLE, "false").await;
     reject(&broker).await;
     await_failure(&broker).await;
@@ -180,7 +180,7 @@ async fn resumes_pending_letters_after_fetch_that_does_not_wait() {
 
 #[tokio::test]
 async fn expired_lock_writes_letter_without_further_request() {
-    let broker = Broker::start().await;
+    let broker = broker::start().await;
     set_group(&broker, "share.record.lock.duration.ms", "100").await;
     set_group(&broker, "share.delivery.count.limit", "2").await;
     let broker = prepare(broker, 2).await;
@@ -190,7 +190,7 @@ async fn expired_lock_writes_letter_without_further_request() {
 
 #[tokio::test]
 async fn oversized_records_get_only_headers() {
-    let broker = prepare(Broker::start().await, 2).await;
+    let broker = prepare(broker::start().await, 2).await;
     set_topic(&broker, "max.message.bytes", &(250 + GROUP.len()).to_string()).await;
     reject(&broker).await;
     assert_eq!(dead_letters(&broker, 2).await, [rejected(0, ""), rejected(1, "")]);
@@ -200,13 +200,13 @@ async fn oversized_records_get_only_headers() {
 
 #[tokio::test]
 async fn waits_for_write_acl_and_valid_prefix() {
-    let broker = prepare(Broker::with_acls().await, 2).await;
+    let broker = prepare(broker::with_acls().await, 2).await;
     reject(&broker).await;
     leave(&broker, "a").await;
     await_failure(&broker).await;
     let prefix = "errors.deadletterqueue.topic.name.prefix";
     set(&broker, ConfigResource::default_broker(), prefix, "other.").await;
-    broker.apply(vec![records::grant(4, Operation::Write, ResourceType::Topic, DLQ).into()]).await;
+    broker.commit(&[records::grant(4, Operation::Write, ResourceType::Topic, DLQ).into()]).await;
     await_failure(&broker).await;
     set(&broker, ConfigResource::default_broker(), prefix, "").await;
     assert_eq!(dead_letters(&broker, 2).await.len(), 2);
@@ -214,7 +214,7 @@ async fn waits_for_write_acl_and_valid_prefix() {
 
 #[tokio::test]
 async fn new_leader_redelivers_records_of_unauthorized_holder() {
-    let broker = prepare(Broker::with_acls().await, 2).await;
+    let broker = prepare(broker::with_acls().await, 2).await;
     reject(&broker).await;
     await_failure(&broker).await;
     // The restarted broker enforces no ACLs, so the next member may write dead letters.
@@ -225,25 +225,25 @@ async fn new_leader_redelivers_records_of_unauthorized_holder() {
 
 #[tokio::test]
 async fn creates_topic_only_with_create_acl() {
-    let (broker, topic) = (prepare(Broker::with_acls().await, 2).await, "dlq.new");
+    let (broker, topic) = (prepare(broker::with_acls().await, 2).await, "dlq.new");
     let grant =
         |id, operation| vec![records::grant(id, operation, ResourceType::Topic, topic).into()];
     let creates = "errors.deadletterqueue.auto.create.topics.enable";
     set(&broker, ConfigResource::default_broker(), creates, "true").await;
     set_group(&broker, DEAD_LETTER_TOPIC, topic).await;
-    broker.apply(grant(4, Operation::Write)).await;
+    broker.commit(&grant(4, Operation::Write)).await;
     reject(&broker).await;
     await_failure(&broker).await;
     let exists = || broker.node.cluster.image.load().topics.by_name(topic).is_some();
     assert!(!exists());
-    broker.apply(grant(5, Operation::Create)).await;
+    broker.commit(&grant(5, Operation::Create)).await;
     until("the topic", exists).await;
 }
 
 #[tokio::test]
 async fn offset_reset_or_disabled_queue_ends_retries() {
     for is_reset in [true, false] {
-        let broker = prepare(Broker::start().await, 2).await;
+        let broker = prepare(broker::start().await, 2).await;
         set_group(&broker, DEAD_LETTER_TOPIC, "dlq.missing").await;
         reject(&broker).await;
         leave(&broker, "a").await;
@@ -261,11 +261,11 @@ async fn offset_reset_or_disabled_queue_ends_retries() {
 
 #[tokio::test]
 async fn choosing_topic_requires_write_acl_and_legal_name() {
-    let broker = prepare(Broker::with_acls().await, 2).await;
+    let broker = prepare(broker::with_acls().await, 2).await;
     let (allowed, denied) = (ErrorCode::NONE, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     let illegal = ("dlq.a b", ErrorCode::INVALID_CONFIG);
     let grant = records::grant(4, Operation::Write, ResourceType::Topic, illegal.0);
-    broker.apply(vec![grant.into()]).await;
+    broker.commit(&[grant.into()]).await;
     for (topic, expected) in
         [(DLQ, allowed), (TOPIC, allowed), (DLQ, denied), illegal, ("", allowed)]
     {
@@ -282,7 +282,7 @@ async fn choosing_topic_requires_write_acl_and_legal_name() {
 
 #[tokio::test]
 async fn delivers_and_copies_remote_records_even_without_space_for_cache() {
-    let broker = prepare(Broker::start().await, 2).await;
+    let broker = prepare(broker::start().await, 2).await;
     let store = Offloader::attach(&broker.node, 1 << 20, &[]).await;
     let source = PartitionKey { topic: TOPIC_ID, partition: 0 };
     store.offload(&broker.node.replicas.partitions.get(&source).unwrap()).await;
