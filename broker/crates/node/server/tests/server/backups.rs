@@ -8,9 +8,8 @@ use barnabas_objects::{Bucket, MemoryStore};
 use barnabas_storage::SimDisk;
 use barnabas_tiered_storage::ClusterBucket;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
 
-use crate::support::{Builder, TIMEOUT, parts, records};
+use crate::support::{Builder, TIMEOUT, parts, poll, records};
 
 #[tokio::test]
 async fn pauses_while_kafka_broker_serves() {
@@ -38,11 +37,6 @@ async fn pauses_while_kafka_broker_serves() {
     let is_paused = || backups.status().error.is_some_and(|it| it.contains("nodes (broker 0)"));
     for fenced in [false, true] {
         broker.commit(&[records::kafka_broker(0, fenced).into()]).await;
-        let changed = async {
-            while is_paused() == fenced {
-                sleep(Duration::from_millis(10)).await;
-            }
-        };
-        timeout(TIMEOUT, changed).await.unwrap();
+        poll(TIMEOUT, "the status", async || (is_paused() != fenced).then_some(())).await;
     }
 }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata::Image;
 use barnabas_net::{Encryption, Limits};
 use barnabas_server::Node;
 use barnabas_server::node::NodeParts;
@@ -17,7 +18,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::support::{Client, listen, listen_with_tls, parts, wire};
+use super::support::{Client, listen, listen_with_tls, parts, records, requests, until, wire};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -48,11 +49,7 @@ impl Server {
 }
 
 fn api_versions() -> ApiVersionsRequest {
-    ApiVersionsRequest {
-        client_software_name: "test".to_owned(),
-        client_software_version: "1.0".to_owned(),
-        ..ApiVersionsRequest::default()
-    }
+    requests::api_versions("test", "1.0")
 }
 
 fn request(version: i16, correlation_id: i32) -> Bytes {
@@ -149,12 +146,7 @@ async fn enforces_per_ip_connection_limit() {
     assert!(server.connect().await.is_closed().await);
     drop(first);
     // The slot is released once the broker detects the disconnect.
-    let wait = async {
-        while server.node.connections.admission.connections() > 1 {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(TIMEOUT, wait).await.unwrap();
+    until("a free slot", async || server.node.connections.admission.connections() <= 1).await;
     server.connect().await.call(3, &api_versions()).await;
 }
 
@@ -176,12 +168,7 @@ async fn brokers_can_connect_at_client_connection_limit() {
     // Broker connections do not use client slots.
     let [_first, second] = clients;
     drop(second);
-    let wait = async {
-        while server.node.connections.admission.connections() > 4 {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(TIMEOUT, wait).await.unwrap();
+    until("a free slot", async || server.node.connections.admission.connections() <= 4).await;
     server.connect().await.call(3, &api_versions()).await;
 }
 
@@ -276,12 +263,7 @@ async fn closes_stalled_connection_early_under_memory_pressure() {
     let large = large_request(1, 50 << 20);
     let (mut first, mut second) = (server.connect().await, server.connect().await);
     first.stream.write_all(&large[..1 << 20]).await.unwrap();
-    let taken = async {
-        while server.node.connections.client_memory.used() == 0 {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(TIMEOUT, taken).await.unwrap();
+    until("request memory", async || server.node.connections.client_memory.used() > 0).await;
     let served = async {
         second.stream.write_all(&large).await.unwrap();
         second.receive::<ApiVersionsRequest>(4, 1).await;
@@ -337,12 +319,7 @@ async fn shutdown_closes_connections_and_listener() {
     client.call(3, &api_versions()).await;
     server.stop.send(true).unwrap();
     assert!(client.is_closed().await);
-    let refused = timeout(TIMEOUT, async {
-        while TcpStream::connect(server.address).await.is_ok() {
-            tokio::task::yield_now().await;
-        }
-    });
-    refused.await.expect("listener should close");
+    until("a closed listener", async || TcpStream::connect(server.address).await.is_err()).await;
 }
 
 #[tokio::test]
@@ -367,14 +344,11 @@ async fn applies_per_ip_limit_to_clients_on_inter_broker_listener() {
 
 #[tokio::test]
 async fn reaches_brokers_only_on_resolved_inter_broker_listener() {
-    let mut broker = crate::support::records::broker(2, "host", 9092);
+    let mut broker = records::broker(2, "host", 9092);
     let mut tls = broker.end_points[0].clone();
     (tls.name, tls.port) = ("SSL".into(), 9094);
     broker.end_points.push(tls);
-    let mut delta =
-        barnabas_metadata::image::Delta::new(&Arc::new(barnabas_metadata::Image::default()));
-    delta.replay(&broker.into()).unwrap();
-    let (image, _) = delta.finish(Default::default());
+    let (image, _) = records::replay(&Image::default(), &[broker.into()]);
     for (listener, port) in [("SSL", Some(9094)), ("OTHER", None)] {
         let node = Node::new(NodeParts { inter_broker_listener: listener.to_owned(), ..parts() });
         let endpoint = node.replicas.replication.endpoint(image.cluster.broker(2).unwrap());

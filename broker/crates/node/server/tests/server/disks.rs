@@ -21,9 +21,8 @@ use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault as DiskFault, FaultKind, OpenMode};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{ErrorCode, Uuid};
-use bytes::Bytes;
 
-use super::support::{StandaloneBroker, TIMEOUT};
+use super::support::{StandaloneBroker, TIMEOUT, replica, requests};
 
 const DIRS: [&str; 2] = ["/a", "/b"];
 
@@ -76,14 +75,8 @@ impl DiskBroker {
     }
 
     fn produce(&self, replica: &Replica) -> Result<Produced, PartitionError> {
-        let batch = Self::batch(self.node.clock.wall_ms());
+        let batch = requests::plain_record(self.node.clock.wall_ms(), &[7; 1000]);
         replica.produce(&batch, false, true, self.node.clock.as_ref())
-    }
-
-    fn batch(at_ms: i64) -> Bytes {
-        let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.append(at_ms, None, Some(&[7; 1000]));
-        builder.build().to_bytes()
     }
 
     fn read(replica: &Replica) -> Result<ReadResult, PartitionError> {
@@ -249,13 +242,10 @@ async fn follower_stores_committed_offsets_on_full_volume() {
     let broker = DiskBroker::with_topic(2).await;
     broker.create("__consumer_offsets", 1).await;
     broker.disk.limit_capacity(400_000);
-    let replica_of = |topic: &str| {
-        let image = broker.node.cluster.image.load();
-        broker.node.replicas.partitions.by_name(&image, topic, 0).unwrap()
-    };
+    let replica_of = |topic| replica::find(&broker.node, topic, 0);
     let (records, offsets) = (replica_of("t"), replica_of("__consumer_offsets"));
     while broker.produce(&records).is_ok() {}
-    let batch = DiskBroker::batch(1000);
+    let batch = requests::plain_record(1000, &[7; 1000]);
     let store = |replica: &Replica| replica.store(&batch, 0, broker.node.clock.as_ref());
     assert!(matches!(store(&records), Err(PartitionError::NoSpace)));
     assert!(store(&offsets).unwrap().is_some());

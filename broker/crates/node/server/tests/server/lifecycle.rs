@@ -6,7 +6,6 @@ use std::sync::Arc;
 use barnabas_controller::Request;
 use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::Replica;
-use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::Partition;
 use barnabas_runtime::SystemClock;
 use barnabas_server::http::BrokerState;
@@ -14,7 +13,7 @@ use barnabas_server::lifecycle::{LifecycleError, Registration};
 use barnabas_storage::RealDisk;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::support::{StandaloneBroker, registration};
+use super::support::{StandaloneBroker, registration, replica, requests};
 
 const DIR_ID: Uuid = Uuid([7; 16]);
 
@@ -83,17 +82,8 @@ async fn recreated_topic_survives_restart() {
     let broker = start(dir.path()).await;
     broker.delete("t").await;
     broker.create("t", 2).await;
-    let replica = |broker: &StandaloneBroker| {
-        broker
-            .node
-            .replicas
-            .partitions
-            .by_name(&broker.node.cluster.image.load(), "t", 0)
-            .expect("replica should exist")
-    };
-    let mut records = BatchBuilder::new(BatchOptions::default());
-    records.append(0, None, Some(b"value"));
-    let records = records.build().to_bytes();
+    let replica = |broker: &StandaloneBroker| replica::find(&broker.node, "t", 0);
+    let records = requests::plain_record(0, b"value");
     replica(&broker).produce(&records, true, true, broker.node.clock.as_ref()).unwrap();
     broker.stop().await;
     let broker = start(dir.path()).await;

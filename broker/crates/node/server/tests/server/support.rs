@@ -9,8 +9,11 @@ mod offload;
 mod page;
 mod quorum;
 pub(crate) mod records;
+pub(crate) mod replica;
+pub(crate) mod requests;
 mod standalone;
 pub(crate) mod usage;
+mod wait;
 pub(crate) mod wire;
 
 use std::sync::Arc;
@@ -33,6 +36,7 @@ pub(crate) use offload::{Offloader, StoreMode};
 pub(crate) use page::Page;
 pub(crate) use quorum::{Quorum, TOKEN_SECRET};
 pub(crate) use standalone::{StandaloneBroker, registration};
+pub(crate) use wait::{SOON, poll, until};
 
 /// Generous enough for a busy machine.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);

@@ -1,15 +1,11 @@
 //! Compacted topics, as clients see them.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use barnabas_partitions::{CleanerSettings, clean_logs};
-use barnabas_records::{BatchBuilder, BatchOptions, Batches};
+use barnabas_records::{BatchOptions, Batches};
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::server::{self, TOPIC, fetch};
-use crate::support::{Broker, Client};
+use crate::support::{Broker, Client, replica, requests, until};
 
 const COMPACTED: [(&str, &str); 4] = [
     ("cleanup.policy", "compact"),
@@ -19,9 +15,8 @@ const COMPACTED: [(&str, &str); 4] = [
 ];
 
 fn record(server: &Broker, key: &str, value: &str) -> Bytes {
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(server.now_ms(), Some(key.as_bytes()), Some(value.as_bytes()));
-    builder.build().to_bytes()
+    let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
+    requests::record(BatchOptions::default(), server.now_ms(), key, value).to_bytes()
 }
 
 /// Consumes to the end of the partition. Returns each record's offset and value.
@@ -52,25 +47,6 @@ async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i
     }
 }
 
-pub(super) fn start_cleaner(server: &Broker) {
-    let partitions = &server.node.replicas.partitions;
-    let live = &server.node.cluster.static_config;
-    let settings =
-        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(live) };
-    partitions.cleaner.set(settings, server.node.clock.monotonic_ms());
-    tokio::spawn(clean_logs(Arc::clone(partitions)));
-}
-
-pub(super) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    for _ in 0..2_000 {
-        if condition().await {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-    panic!("{what}");
-}
-
 #[tokio::test]
 async fn consumers_get_newest_value_of_each_key_from_any_offset() {
     let server = server::start(1, &COMPACTED).await;
@@ -80,10 +56,10 @@ async fn consumers_get_newest_value_of_each_key_from_any_offset() {
         let produced = record(&server, key, &number.to_string());
         assert_eq!(client.produce(0, produced).await.error_code, ErrorCode::NONE);
     }
-    start_cleaner(&server);
+    replica::start_cleaner(&server.node);
     let checkpoint =
         server.node.replicas.partitions.dirs()[0].path.join("cleaner-offset-checkpoint");
-    wait_until("the log is never compacted", async || checkpoint.exists()).await;
+    until("compaction", async || checkpoint.exists()).await;
     let text = std::fs::read_to_string(checkpoint).unwrap();
     assert!(text.starts_with(&format!("0\n1\n{TOPIC} 0 ")), "{text}");
     let all = consume(&mut client, 0, 0).await;
@@ -112,14 +88,8 @@ async fn corrupt_log_does_not_block_compaction_of_others() {
     let mut bytes = std::fs::read(&log).unwrap();
     bytes[70] ^= 1;
     std::fs::write(&log, bytes).unwrap();
-    start_cleaner(&server);
-    wait_until("the intact log was not compacted", async || {
-        consume(&mut client, 1, 0).await.len() < 20
-    })
-    .await;
-    wait_until("the corrupt log was not reported", async || {
-        server.node.replicas.partitions.cleaner.uncleanable() == 1
-    })
-    .await;
+    replica::start_cleaner(&server.node);
+    until("compaction", async || consume(&mut client, 1, 0).await.len() < 20).await;
+    until("a report", async || server.node.replicas.partitions.cleaner.uncleanable() == 1).await;
     assert!(!server.node.replicas.partitions.dirs()[0].is_offline());
 }

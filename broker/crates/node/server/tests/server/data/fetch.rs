@@ -5,13 +5,12 @@ use std::time::{Duration, Instant};
 use barnabas_net::Limits;
 use barnabas_records::{BatchOptions, Batches};
 use barnabas_wire::api::fetch::{FetchTopic, PartitionData};
-use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use barnabas_wire::api::{FetchRequest, ListOffsetsRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
 use super::server::{self, TOPIC, TOPIC_ID, batch, fetch, produce};
-use crate::support::{Broker, Client};
+use crate::support::{Broker, Client, requests, until};
 
 fn bytes(partition: &PartitionData) -> Bytes {
     match partition.records.clone() {
@@ -26,6 +25,11 @@ async fn fill(server: &Broker, client: &mut Client, partition: i32, batches: usi
     for _ in 0..batches {
         assert_eq!(client.produce(partition, one.clone()).await.error_code, ErrorCode::NONE);
     }
+}
+
+async fn until_waiting(server: &Broker, fetches: usize) {
+    until("delayed fetches", async || server.node.replicas.partitions.waiters.len().0 == fetches)
+        .await;
 }
 
 #[tokio::test]
@@ -75,9 +79,7 @@ async fn append_completes_delayed_fetch() {
     let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
     let start = Instant::now();
     let id = consumer.send(13, &fetch(&[(0, 0), (1, 0)], 1, 60_000)).await;
-    while server.node.replicas.partitions.waiters.len().0 == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_waiting(&server, 1).await;
     fill(&server, &mut producer, 1, 1, 10).await;
     let response = consumer.receive::<FetchRequest>(13, id).await;
     assert!(start.elapsed() < Duration::from_secs(30));
@@ -90,16 +92,12 @@ async fn append_completes_delayed_fetch() {
 async fn pipelined_query_never_sees_older_state_than_previous_request() {
     let server = server::start(2, &[]).await;
     let (mut consumer, mut producer) = (server.connect().await, server.connect().await);
-    let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
-    let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
-    let latest = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    let latest = requests::list_offsets(TOPIC, -1);
     let first = consumer.send(13, &fetch(&[(0, 0)], 1, 60_000)).await;
     let second = consumer.send(7, &latest).await;
     // Once this fetch is waiting, the broker must have read the ListOffsets request.
     consumer.send(13, &fetch(&[(1, 0)], 1, 60_000)).await;
-    while server.node.replicas.partitions.waiters.len().0 < 2 {
-        tokio::task::yield_now().await;
-    }
+    until_waiting(&server, 2).await;
     fill(&server, &mut producer, 0, 1, 10).await;
     let fetched = consumer.receive::<FetchRequest>(13, first).await;
     assert_eq!(fetched.responses[0].partitions[0].high_watermark, 1);
@@ -174,16 +172,9 @@ async fn disconnect_cancels_delayed_fetch() {
     let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, 600_000)).await;
-    while server.node.replicas.partitions.waiters.len().0 == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_waiting(&server, 1).await;
     drop(client);
-    let gone = async {
-        while server.node.replicas.partitions.waiters.len().0 > 0 {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("fetch should be cancelled");
+    until_waiting(&server, 0).await;
 }
 
 #[tokio::test]
@@ -193,16 +184,9 @@ async fn disconnect_cancels_delayed_fetch_while_reads_are_paused() {
     let server = server::with_limits(limits, 1, &[]).await;
     let mut client = server.connect().await;
     client.send(13, &fetch(&[(0, 0)], 1, i32::MAX)).await;
-    while server.node.replicas.partitions.waiters.len().0 == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_waiting(&server, 1).await;
     drop(client);
-    let gone = async {
-        while server.node.replicas.partitions.waiters.len().0 > 0 {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("fetch should be cancelled");
+    until_waiting(&server, 0).await;
 }
 
 #[tokio::test]
@@ -257,18 +241,13 @@ async fn connection_with_unsent_responses_releases_request_memory() {
     let server = server::with_limits(limits, 3, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 2, 10_000).await;
-    let waiting = async |count: usize| {
-        while server.node.replicas.partitions.waiters.len().0 != count {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
     // The second response is queued behind the first.
     client.send(12, &fetch(&[(1, 0)], 1 << 30, 600_000)).await;
     client.send(12, &fetch(&[(0, 0)], 1 << 30, 500)).await;
-    waiting(2).await;
+    until_waiting(&server, 2).await;
     // Requests of this size may use a quarter of the budget, which fits only one of them.
     let large = batch(BatchOptions::default(), server.now_ms(), &[&[0; 900_000]]);
-    client.send_while(9, &produce(2, large.clone()), waiting(1)).await;
+    client.send_while(9, &produce(2, large.clone()), until_waiting(&server, 1)).await;
     let mut other = server.connect().await;
     let produced = tokio::time::timeout(Duration::from_secs(20), other.produce(2, large)).await;
     assert_eq!(produced.expect("memory should be released").error_code, ErrorCode::NONE);
@@ -314,9 +293,7 @@ async fn append_wakes_implicit_session() {
     let server = server::start(8, &[]).await;
     let (mut consumer, request) = idle_consumer(&server).await;
     let id = consumer.send(13, &FetchRequest { max_wait_ms: i32::MAX, ..request }).await;
-    while server.node.replicas.partitions.waiters.len().0 == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_waiting(&server, 1).await;
     fill(&server, &mut server.connect().await, 2, 1, 10).await;
     let response = consumer.receive::<FetchRequest>(13, id).await;
     let batches = response.responses[0].partitions.iter().map(|it| Batches::new(bytes(it)).count());

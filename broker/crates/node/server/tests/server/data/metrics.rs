@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use barnabas_records::BatchOptions;
 use barnabas_server::http::HttpServer;
-use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use regex::Regex;
 
 use super::server::{self, batch, fetch};
+use crate::support::requests;
 
 /// The non-JVM broker metrics that Strimzi's Kafka dashboards query.
 const STRIMZI_METRICS: &[&str] = &[
@@ -143,11 +143,7 @@ async fn fetch_local_time_excludes_wait() {
 async fn reports_client_software() {
     let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
-    let request = ApiVersionsRequest {
-        client_software_name: "java".to_owned(),
-        client_software_version: "3.1.0".to_owned(),
-        ..ApiVersionsRequest::default()
-    };
+    let request = requests::api_versions("java", "3.1.0");
     client.call(3, &request).await;
     let expected = "kafka_server_socket_server_metrics_connections_software{\
          clientSoftwareName=\"java\",clientSoftwareVersion=\"3.1.0\",listener=\"PLAINTEXT\"} 1";

@@ -13,7 +13,7 @@ use barnabas_wire::api::offset_for_leader_epoch::{
 };
 
 use super::server::{self, TOPIC, batch, fetch, produce};
-use crate::support::{Broker, Client};
+use crate::support::{Broker, Client, requests};
 
 async fn filled(configs: &[(&str, &str)]) -> (Broker, Client, i64) {
     let server = server::start(1, configs).await;
@@ -27,20 +27,13 @@ async fn filled(configs: &[(&str, &str)]) -> (Broker, Client, i64) {
 }
 
 async fn list(client: &mut Client, version: i16, timestamp: i64) -> (ErrorCode, i64, i64) {
-    let partition = ListOffsetsPartition { timestamp, ..ListOffsetsPartition::default() };
-    let topic = ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition] };
-    let request =
-        ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-    let response = client.call(version, &request).await;
+    let response = client.call(version, &requests::list_offsets(TOPIC, timestamp)).await;
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.offset, found.timestamp)
 }
 
 async fn delete(client: &mut Client, offset: i64) -> (ErrorCode, i64) {
-    let partition = DeleteRecordsPartition { partition_index: 0, offset };
-    let topic = DeleteRecordsTopic { name: TOPIC.into(), partitions: vec![partition] };
-    let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 1000 };
-    let response = client.call(2, &request).await;
+    let response = client.call(2, &requests::delete_records(TOPIC, offset)).await;
     let deleted = &response.topics[0].partitions[0];
     (deleted.error_code, deleted.low_watermark)
 }
@@ -125,10 +118,8 @@ async fn large_delete_records_response_keeps_request_order() {
 #[tokio::test]
 async fn deletion_spares_records_pipelined_after_it() {
     let (_server, mut client, start) = filled(&[]).await;
-    let partition = DeleteRecordsPartition { partition_index: 0, offset: -1 };
-    let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions: vec![partition] }];
     let later = produce(0, batch(BatchOptions::default(), start, &[b"later"]));
-    let id = client.send(2, &DeleteRecordsRequest { topics, timeout_ms: 10_000 }).await;
+    let id = client.send(2, &requests::delete_records(TOPIC, -1)).await;
     client.send(9, &later).await;
     let response = client.receive::<DeleteRecordsRequest>(2, id).await;
     assert_eq!(response.topics[0].partitions[0].low_watermark, 20);

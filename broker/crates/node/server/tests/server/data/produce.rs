@@ -1,13 +1,13 @@
 //! Produce.
 
 use barnabas_metadata::record::PartitionChangeRecord;
-use barnabas_records::{BatchOptions, Batches, Codec, ProducerFields, TimestampType};
+use barnabas_records::{BatchOptions, Batches, Codec, TimestampType};
 use barnabas_wire::api::{FetchRequest, ProduceRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
 use super::server::{self, TOPIC_ID, batch, fetch, produce};
-use crate::support::{Broker, Client};
+use crate::support::{Broker, Client, requests};
 
 fn plain(server: &Broker, value: &[u8]) -> Bytes {
     batch(BatchOptions::default(), server.now_ms(), &[value])
@@ -52,8 +52,7 @@ async fn appends_pipelined_idempotent_batches_in_order() {
     let now = server.now_ms();
     let mut ids = Vec::new();
     for base_sequence in 0..20 {
-        let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-        let options = BatchOptions { producer, ..BatchOptions::default() };
+        let options = requests::idempotent(7, base_sequence);
         ids.push(client.send(9, &produce(0, batch(options, now, &[b"x"]))).await);
     }
     for (expected, id) in (0..).zip(ids) {
@@ -68,10 +67,7 @@ async fn deduplicates_retry_and_rejects_sequence_gap() {
     let server = server::start(1, &[]).await;
     let mut client = server.connect().await;
     let now = server.now_ms();
-    let batch_at = |base_sequence| {
-        let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-        batch(BatchOptions { producer, ..BatchOptions::default() }, now, &[b"x"])
-    };
+    let batch_at = |base_sequence| batch(requests::idempotent(7, base_sequence), now, &[b"x"]);
     assert_eq!(client.produce(0, batch_at(0)).await.base_offset, 0);
     assert_eq!(client.produce(0, batch_at(1)).await.base_offset, 1);
     let repeated = client.produce(0, batch_at(0)).await;
@@ -215,8 +211,7 @@ async fn keeps_order_of_cheap_and_expensive_batches() {
     let (mut sequences, mut ids) = (0.., Vec::new());
     for sizes in [[15_000; 4], [1, 100_000, 1, 1], [1; 4]] {
         let topics = sizes.into_iter().zip(&mut sequences).flat_map(|(size, base_sequence)| {
-            let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-            let options = BatchOptions { producer, ..BatchOptions::default() };
+            let options = requests::idempotent(7, base_sequence);
             produce(0, batch(options, server.now_ms(), &[&vec![0; size]])).topic_data
         });
         let request = ProduceRequest { topic_data: topics.collect(), ..produce(0, Bytes::new()) };
@@ -242,10 +237,8 @@ async fn possibly_deposed_leader_gives_retriable_errors() {
     };
     server.commit(&[replicated.into()]).await;
     let mut client = server.connect().await;
-    let batch_at = |base_sequence| {
-        let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-        batch(BatchOptions { producer, ..BatchOptions::default() }, server.now_ms(), &[b"x"])
-    };
+    let batch_at =
+        |base_sequence| batch(requests::idempotent(7, base_sequence), server.now_ms(), &[b"x"]);
     let fatal = [ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode::OFFSET_OUT_OF_RANGE];
     let retriable = [ErrorCode::NOT_LEADER_OR_FOLLOWER; 2];
     for (partition, is_stale, expected) in

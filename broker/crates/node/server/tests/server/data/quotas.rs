@@ -2,38 +2,24 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_metadata::image::{Delta, Provenance};
 use barnabas_metadata::quota;
-use barnabas_metadata::record::{ClientQuotaRecord, EntityData};
 use barnabas_records::BatchOptions;
 use barnabas_server::http::HttpServer;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
-use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::metadata::MetadataRequestTopic;
-use barnabas_wire::api::{
-    CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, FetchRequest, FetchResponse,
-    MetadataRequest,
-};
+use barnabas_wire::api::{CreatePartitionsRequest, FetchRequest, FetchResponse, MetadataRequest};
 use barnabas_wire::{ErrorCode, Records, encode_request};
 use bytes::Bytes;
 
 use super::server::{self, TOPIC, batch, fetch, produce};
-use crate::support::{Broker, TIMEOUT};
+use crate::support::{Broker, TIMEOUT, poll, records, requests};
 
 /// Sets the default quota for client IDs or IP addresses. `None` removes it.
 fn set(server: &Broker, key: &str, limit: Option<f64>) {
     let is_ip_quota = key == quota::CONNECTION_CREATION_RATE;
     let entity_type = if is_ip_quota { quota::IP } else { quota::CLIENT_ID };
-    let default = EntityData { entity_type: entity_type.into(), entity_name: None };
-    let record = ClientQuotaRecord {
-        entity: vec![default],
-        key: key.into(),
-        value: limit.unwrap_or_default(),
-        remove: limit.is_none(),
-    };
-    let mut delta = Delta::new(&server.node.cluster.image.load());
-    delta.replay(&record.into()).unwrap();
-    server.node.apply_quotas(&delta.finish(Provenance::default()).0);
+    let record = records::default_quota(entity_type, key, limit);
+    server.node.apply_quotas(&records::replay(&server.node.cluster.image.load(), &[record]).0);
 }
 
 fn records(server: &Broker) -> Bytes {
@@ -171,14 +157,7 @@ async fn followers_are_not_throttled() {
 
 /// Creates a topic on a new connection. Returns the error code and throttle time.
 async fn create(server: &Broker, version: i16, name: &str) -> (ErrorCode, i32) {
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
+    let request = requests::create_topics([requests::topic(name, 1, 1, &[])]);
     let response = server.connect().await.call(version, &request).await;
     (response.topics[0].error_code, response.throttle_time_ms)
 }
@@ -212,12 +191,7 @@ async fn grow(server: &Broker, version: i16) -> (ErrorCode, i32) {
 
 /// Deletes [`TOPIC`]. Returns the error code and throttle time.
 async fn delete(server: &Broker, version: i16) -> (ErrorCode, i32) {
-    let request = DeleteTopicsRequest {
-        topic_names: vec![TOPIC.into()],
-        timeout_ms: 10_000,
-        ..DeleteTopicsRequest::default()
-    };
-    let response = server.connect().await.call(version, &request).await;
+    let response = server.connect().await.call(version, &requests::delete_topic(TOPIC)).await;
     (response.responses[0].error_code, response.throttle_time_ms)
 }
 
@@ -267,12 +241,8 @@ async fn failed_auto_creation_refunds_mutation_quota() {
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
     // The controller rejects this name, because it collides with `a.b`.
     auto_create_delayed(&server, "a_b").await;
-    let created = async {
-        while create(&server, 7, "next").await.0 != ErrorCode::NONE {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    tokio::time::timeout(TIMEOUT, created).await.expect("throttling should end");
+    let is_created = async || create(&server, 7, "next").await.0 == ErrorCode::NONE;
+    poll(TIMEOUT, "the end of throttling", async || is_created().await.then_some(())).await;
 }
 
 #[tokio::test]

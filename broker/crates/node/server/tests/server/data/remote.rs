@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use barnabas_partitions::{AppendSource, PartitionKey, Replica};
-use barnabas_records::{
-    BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
-};
+use barnabas_partitions::Replica;
+use barnabas_records::{BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch};
 use barnabas_server::http::HttpServer;
-use barnabas_storage::{ExportRequest, Origin};
+use barnabas_storage::ExportRequest;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::api::list_offsets::{
@@ -15,8 +13,8 @@ use barnabas_wire::api::list_offsets::{
 };
 use bytes::Bytes;
 
-use super::server::{self, TOPIC, TOPIC_ID, fetch};
-use crate::support::{Broker, Offloader, StoreMode, TIMEOUT};
+use super::server::{self, TOPIC, fetch};
+use crate::support::{Broker, Offloader, StoreMode, TIMEOUT, replica, requests};
 
 const CACHE_BYTES: u64 = 64 << 20;
 /// Longer than any test.
@@ -37,17 +35,12 @@ impl Tiered {
     }
 
     fn replica(&self, partition: i32) -> Arc<Replica> {
-        let key = PartitionKey { topic: TOPIC_ID, partition };
-        self.server.node.replicas.partitions.get(&key).unwrap()
+        replica::find(&self.server.node, TOPIC, partition)
     }
 
     fn append(&self, partition: i32, batches: &[EncodedBatch]) {
-        let (replica, partitions) =
-            (self.replica(partition), &self.server.node.replicas.partitions);
-        for batch in batches.chunks(1) {
-            let source =
-                AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-            replica.append(batch, source, &*self.server.node.clock, &partitions.waiters).unwrap();
+        for batch in batches {
+            replica::append(&self.server.node, &self.replica(partition), batch.clone());
         }
     }
 
@@ -125,17 +118,6 @@ fn plain(timestamps: &[i64], value_bytes: usize) -> EncodedBatch {
     batch.build()
 }
 
-/// A record of a transaction, or its marker.
-fn transactional(id: i64, marker: Option<ControlType>) -> EncodedBatch {
-    let control = marker.is_some();
-    let producer = ProducerFields { id, epoch: 0, base_sequence: if control { -1 } else { 0 } };
-    let options = BatchOptions { producer, transactional: true, control, ..Default::default() };
-    let mut batch = BatchBuilder::new(options);
-    let key = marker.map(ControlType::key).unwrap_or_default();
-    batch.append(1, Some(&key), Some(&EndTxnMarker { coordinator_epoch: 0 }.encode()));
-    batch.build()
-}
-
 fn bytes(data: &PartitionData) -> Bytes {
     assert_eq!(data.error_code, ErrorCode::NONE);
     data.records.as_ref().unwrap().bytes().unwrap().clone()
@@ -182,9 +164,7 @@ async fn hides_local_start_from_followers_without_bucket() {
     let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
     tiered.offload(0, &[plain(&[1, 2], 1)]).await;
     for (replica_id, expected) in [(-1, 2), (2, 0)] {
-        let partitions = vec![ListOffsetsPartition { timestamp: -4, ..Default::default() }];
-        let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
-        let request = ListOffsetsRequest { replica_id, topics, ..Default::default() };
+        let request = ListOffsetsRequest { replica_id, ..requests::list_offsets(TOPIC, -4) };
         let response = tiered.server.connect().await.call(11, &request).await;
         assert_eq!(response.topics[0].partitions[0].offset, expected);
     }
@@ -284,10 +264,10 @@ async fn rejects_missing_segment_and_other_lineage_until_manifest_changes() {
 #[tokio::test]
 async fn lists_aborts_from_later_remote_and_local_segments() {
     let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
-    let (data, abort) =
-        (|id| transactional(id, None), |id| transactional(id, Some(ControlType::Abort)));
+    let data = |id| requests::record(requests::transactional(id, 0), 1, None, Some(b"value"));
+    let abort = |id| replica::marker(id, ControlType::Abort, 1);
     tiered.offload(0, &[data(1), data(2), data(3), data(4), abort(1)]).await;
-    tiered.offload(0, &[data(5), transactional(3, Some(ControlType::Commit))]).await;
+    tiered.offload(0, &[data(5), replica::marker(3, ControlType::Commit, 1)]).await;
     tiered.offload(0, &[abort(2), abort(5)]).await;
     let committed = async |offset: i64| {
         let request = FetchRequest { isolation_level: 1, ..fetch(&[(0, offset)], 1, FOREVER_MS) };

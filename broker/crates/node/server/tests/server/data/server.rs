@@ -1,18 +1,14 @@
 //! A broker with one topic, and requests for that topic.
 
-use barnabas_metadata::image::{Delta, Provenance};
-use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_net::Limits;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_server::node::{HttpApis, NodeParts};
 use barnabas_wire::Uuid;
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
-use barnabas_wire::api::produce::{
-    PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
-};
+use barnabas_wire::api::fetch::FetchRequest;
+use barnabas_wire::api::produce::{PartitionProduceResponse, ProduceRequest};
 use bytes::Bytes;
 
-use crate::support::{Broker, Builder, Client, parts, records};
+use crate::support::{Broker, Builder, Client, parts, records, requests};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
@@ -38,15 +34,8 @@ pub(super) async fn with_limits(
 impl Broker {
     /// Moves leadership of a partition without updating the metadata that clients see.
     pub(super) async fn move_leader(&self, partition_id: i32, leader: i32) {
-        let change = PartitionChangeRecord {
-            partition_id,
-            topic_id: TOPIC_ID,
-            leader,
-            ..PartitionChangeRecord::default()
-        };
-        let mut delta = Delta::new(&self.node.cluster.image.load());
-        delta.replay(&change.into()).unwrap();
-        let (image, changes) = delta.finish(Provenance::default());
+        let change = records::leader(TOPIC_ID, partition_id, leader).into();
+        let (image, changes) = records::replay(&self.node.cluster.image.load(), &[change]);
         self.node.replicas.partitions.apply(&image, &changes).await;
     }
 }
@@ -63,37 +52,12 @@ impl Client {
 }
 
 pub(super) fn produce(index: i32, records: Bytes) -> ProduceRequest {
-    ProduceRequest {
-        acks: -1,
-        timeout_ms: 10_000,
-        topic_data: vec![TopicProduceData {
-            name: TOPIC.into(),
-            topic_id: TOPIC_ID,
-            partition_data: vec![PartitionProduceData { index, records: Some(records) }],
-        }],
-        ..ProduceRequest::default()
-    }
+    requests::produce(TOPIC, TOPIC_ID, index, records)
 }
 
 /// A fetch of partitions from offsets, by topic id, without a session.
 pub(super) fn fetch(partitions: &[(i32, i64)], min_bytes: i32, max_wait_ms: i32) -> FetchRequest {
-    let partitions = partitions.iter().map(|(partition, fetch_offset)| FetchPartition {
-        partition: *partition,
-        fetch_offset: *fetch_offset,
-        partition_max_bytes: 1 << 20,
-        ..FetchPartition::default()
-    });
-    FetchRequest {
-        max_wait_ms,
-        min_bytes,
-        session_epoch: -1,
-        topics: vec![FetchTopic {
-            topic: TOPIC.into(),
-            topic_id: TOPIC_ID,
-            partitions: partitions.collect(),
-        }],
-        ..FetchRequest::default()
-    }
+    FetchRequest { max_wait_ms, min_bytes, ..requests::fetch(TOPIC, TOPIC_ID, partitions) }
 }
 
 /// A batch of records with these values, stamped `timestamp_ms`.

@@ -2,23 +2,18 @@
 
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::usage::Meter;
-use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
-use barnabas_wire::api::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
-};
+use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
-use super::compaction::{start_cleaner, wait_until};
 use super::server::{self, TOPIC, batch, produce};
 use crate::support::usage::{measure, tenant};
-use crate::support::{Broker, Client, records};
+use crate::support::{Broker, Client, records, replica, requests, until};
 
 const LIMIT: u64 = 3_000;
 
 fn record(server: &Broker, base_sequence: i32) -> Bytes {
-    let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-    let options = BatchOptions { producer, ..BatchOptions::default() };
+    let options = requests::idempotent(7, base_sequence);
     batch(options, server.now_ms(), &[&[0; 1_000]])
 }
 
@@ -49,9 +44,7 @@ async fn acknowledges_retries_and_resumes_with_higher_limit() {
 #[tokio::test]
 async fn deleting_records_of_active_segment_lowers_usage() {
     let (server, mut client) = full(&[]).await;
-    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: 2 }];
-    let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions }];
-    client.call(2, &DeleteRecordsRequest { topics, timeout_ms: 10_000 }).await;
+    client.call(2, &requests::delete_records(TOPIC, 2)).await;
     assert_eq!(measure(&server.node, Meter::StoredBytes).await, record(&server, 0).len() as u64);
     assert_eq!(client.produce(0, record(&server, 3)).await.base_offset, 3);
 }
@@ -66,11 +59,8 @@ async fn tombstones_shrink_active_segment() {
         builder.append(server.now_ms(), Some(b"key"), None);
         assert_eq!(client.produce(0, builder.build().to_bytes()).await.error_code, code);
     }
-    start_cleaner(&server);
-    wait_until("the usage never falls", async || {
-        measure(&server.node, Meter::StoredBytes).await < 1_000
-    })
-    .await;
+    replica::start_cleaner(&server.node);
+    until("lower usage", async || measure(&server.node, Meter::StoredBytes).await < 1_000).await;
     assert_eq!(client.produce(0, record(&server, 3)).await.error_code, ErrorCode::NONE);
 }
 
@@ -81,11 +71,9 @@ async fn expired_tombstones_disappear_without_further_writes() {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.append(server.now_ms(), Some(&[0; 4_000]), None);
     assert_eq!(client.produce(0, builder.build().to_bytes()).await.error_code, ErrorCode::NONE);
-    start_cleaner(&server);
-    wait_until("the tombstone stays", async || {
-        measure(&server.node, Meter::StoredBytes).await < LIMIT
-    })
-    .await;
+    replica::start_cleaner(&server.node);
+    until("tombstone expiry", async || measure(&server.node, Meter::StoredBytes).await < LIMIT)
+        .await;
 }
 
 #[tokio::test]

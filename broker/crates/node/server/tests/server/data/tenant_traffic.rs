@@ -5,18 +5,17 @@ use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_net::ListenerRole;
-use barnabas_records::{BatchOptions, ProducerFields};
+use barnabas_records::BatchOptions;
 use barnabas_runtime::backpressure;
 use barnabas_server::access::Principal;
-use barnabas_wire::api::create_topics::CreatableTopic;
-use barnabas_wire::api::{CreateTopicsRequest, FetchRequest, MetadataRequest, ProduceRequest};
+use barnabas_wire::api::{FetchRequest, MetadataRequest, ProduceRequest};
 use barnabas_wire::{ErrorCode, encode_request};
 use bytes::Bytes;
 use futures::FutureExt;
 use tokio::io::AsyncWriteExt;
 
 use super::server::{self, batch, fetch, produce};
-use crate::support::{Broker, LocalClient, connection};
+use crate::support::{Broker, LocalClient, connection, requests};
 
 async fn set_limits(server: &Broker, limits: &[(Limit, u64)]) {
     let principals = ["User:shop.*", "User:ANONYMOUS", "Group:oauth:idp:shop"];
@@ -155,8 +154,7 @@ async fn limits_new_connections_of_clients_only() {
 async fn limits_invented_producer_ids() {
     let server = start(&[(Limit::ProducerIdRate, 1)]).await;
     let from = |id, base_sequence| {
-        let producer = ProducerFields { id, epoch: 0, base_sequence };
-        batch(BatchOptions { producer, ..BatchOptions::default() }, server.now_ms(), &[b"v"])
+        batch(requests::idempotent(id, base_sequence), server.now_ms(), &[b"v"])
     };
     let (mut client, mut id) = (server.connect().await, 0);
     let error = loop {
@@ -190,13 +188,7 @@ async fn limits_invented_producer_ids() {
 #[tokio::test]
 async fn counts_policy_violations() {
     let server = start(&[]).await;
-    let topics = vec![CreatableTopic {
-        name: "huge".into(),
-        num_partitions: 10_001,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    }];
-    let request = CreateTopicsRequest { topics, timeout_ms: 60_000, validate_only: false };
+    let request = requests::create_topics([requests::topic("huge", 10_001, 1, &[])]);
     let response = server.connect().await.call(7, &request).await;
     assert_eq!(response.topics[0].error_code, ErrorCode::POLICY_VIOLATION);
     assert_eq!(rejections(&server, "policy"), 1.0);

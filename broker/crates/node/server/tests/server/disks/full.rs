@@ -1,48 +1,34 @@
 //! On a full volume, transactions still complete and the controller is notified.
 
 use barnabas_partitions::{AppendSource, PartitionError, Replica, SpaceReport};
-use barnabas_records::{
-    BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
-};
+use barnabas_records::{BatchOptions, ControlType, EncodedBatch, EndTxnMarker};
 use barnabas_storage::{Origin, SimDisk};
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::{DiskBroker, id};
-use crate::support::TIMEOUT;
+use crate::support::{TIMEOUT, replica, requests};
 
 fn data(base_offset: i64) -> EncodedBatch {
-    let producer = ProducerFields { id: 7, epoch: 0, base_sequence: 0 };
-    let options = BatchOptions { base_offset, producer, transactional: true, ..options() };
-    let mut builder = BatchBuilder::new(options);
-    builder.append(0, None, Some(b"in a transaction"));
-    builder.build()
+    requests::record(transactional(base_offset, 0), 0, None, Some(b"in a transaction"))
 }
 
 /// An abort marker whose timestamp is late enough to roll the segment.
 fn marker(base_offset: i64) -> EncodedBatch {
-    let producer = ProducerFields { id: 7, epoch: 0, base_sequence: -1 };
-    let options = BatchOptions { base_offset, producer, transactional: true, ..options() };
-    let mut builder = BatchBuilder::new(BatchOptions { control: true, ..options });
+    let options = BatchOptions { control: true, ..transactional(base_offset, -1) };
     let value = EndTxnMarker { coordinator_epoch: 0 }.encode();
-    builder.append(1 << 40, Some(&ControlType::Abort.key()), Some(&value));
-    builder.build()
+    requests::record(options, 1 << 40, Some(&ControlType::Abort.key()), Some(&value))
 }
 
-fn options() -> BatchOptions {
-    BatchOptions { partition_leader_epoch: 0, ..BatchOptions::default() }
+fn transactional(base_offset: i64, sequence: i32) -> BatchOptions {
+    BatchOptions { base_offset, partition_leader_epoch: 0, ..requests::transactional(7, sequence) }
 }
 
 impl DiskBroker {
     /// Fills the volume with the records of another topic.
     async fn fill(&self) {
         self.create("filler", 1).await;
-        let filler = self
-            .node
-            .replicas
-            .partitions
-            .by_name(&self.node.cluster.image.load(), "filler", 0)
-            .unwrap();
+        let filler = replica::find(&self.node, "filler", 0);
         self.disk.limit_capacity(400_000);
         while self.produce(&filler).is_ok() {}
     }
@@ -86,9 +72,8 @@ async fn follower_stores_marker_and_preceding_records_on_full_volume() {
         replica.store(&Bytes::from(batches.concat()), 0, broker.node.clock.as_ref())
     };
     let plain = |base_offset| {
-        let mut builder = BatchBuilder::new(BatchOptions { base_offset, ..options() });
-        builder.append(0, None, Some(b"plain"));
-        builder.build().to_bytes()
+        let options = BatchOptions { base_offset, partition_leader_epoch: 0, ..Default::default() };
+        requests::record(options, 0, None, Some(b"plain")).to_bytes()
     };
     assert!(matches!(store(&[plain(0)]), Err(PartitionError::NoSpace)));
     store(&[data(0).to_bytes()]).unwrap();

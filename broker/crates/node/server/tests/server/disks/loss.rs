@@ -10,13 +10,11 @@ use barnabas_storage::disk::{CrashKind, OpenMode};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 use barnabas_wire::api::broker_registration::{BrokerRegistrationRequest, Feature};
-use barnabas_wire::api::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
-};
 use barnabas_wire::api::elect_leaders::ElectLeadersRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::{DiskBroker, id};
+use crate::support::requests;
 
 /// A broker that exists in the metadata only.
 const OTHER: i32 = 2;
@@ -72,16 +70,7 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         broker.node.cluster.controller.call(other).await.unwrap().error_code,
         ErrorCode::NONE
     );
-    let broker_ids = replicas.to_vec();
-    let topics = vec![CreatableTopic {
-        name: "t".into(),
-        num_partitions: -1,
-        replication_factor: -1,
-        assignments: vec![CreatableReplicaAssignment { partition_index: 0, broker_ids }],
-        configs: Vec::new(),
-        ..CreatableTopic::default()
-    }];
-    let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
+    let request = requests::create_topics([requests::assigned_topic("t", 1, replicas, &[])]);
     broker.node.cluster.controller.call(request).await.unwrap();
     let replica = broker.in_dir("/a");
     for _ in 0..3 {

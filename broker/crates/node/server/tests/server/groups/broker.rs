@@ -3,9 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
-use barnabas_metadata::record::{
-    MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord, RemoveTopicRecord,
-};
+use barnabas_metadata::record::{MetadataRecord, RegisterBrokerRecord, RemoveTopicRecord};
 use barnabas_runtime::network::Dialer;
 use barnabas_server::Node;
 use barnabas_server::node::NodeParts;
@@ -103,14 +101,7 @@ impl Broker {
     pub(super) async fn elect(&self, leader: i32) {
         let image = self.node.cluster.image.load_full();
         let topic = image.topics.by_name(OFFSETS_TOPIC).expect("topic should exist");
-        let change = |partition: &i32| {
-            MetadataRecord::PartitionChange(PartitionChangeRecord {
-                partition_id: *partition,
-                topic_id: OFFSETS_ID,
-                leader,
-                ..PartitionChangeRecord::default()
-            })
-        };
+        let change = |partition: &i32| records::leader(OFFSETS_ID, *partition, leader).into();
         self.commit(&Vec::from_iter(topic.partitions.keys().map(change))).await;
     }
 

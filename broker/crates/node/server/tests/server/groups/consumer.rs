@@ -8,15 +8,13 @@ use barnabas_wire::api::consumer_group_describe::ConsumerGroupDescribeRequest;
 use barnabas_wire::api::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
-use barnabas_wire::api::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 use futures::FutureExt;
 
 use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, newest, wait_until_loaded};
-use crate::support::{Broker, records};
+use crate::support::{Broker, records, requests};
 
 /// A broker with this level of `group.version`.
 async fn start(feature_level: i16) -> Broker {
@@ -59,20 +57,10 @@ async fn heartbeat(
 }
 
 async fn commit(broker: &Broker, epoch: i32) -> ErrorCode {
-    let partition = OffsetCommitRequestPartition {
-        committed_offset: 5,
-        ..OffsetCommitRequestPartition::default()
-    };
     let request = OffsetCommitRequest {
-        group_id: GROUP.into(),
         generation_id_or_member_epoch: epoch,
         member_id: "m".into(),
-        topics: vec![OffsetCommitRequestTopic {
-            topic_id: TOPIC_ID,
-            partitions: vec![partition],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
+        ..requests::offset_commit(GROUP, "", TOPIC_ID, 5)
     };
     let response = broker.call(newest::<OffsetCommitRequest>(), &request).await;
     response.topics[0].partitions[0].error_code

@@ -6,36 +6,29 @@ use std::path::Path;
 use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
-use barnabas_records::{BatchBuilder, BatchOptions, HEADER_LEN};
+use barnabas_records::{BatchOptions, HEADER_LEN};
 use barnabas_storage::disk::{Fault, FaultKind};
-use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_groups::DescribeGroupsRequest;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 use barnabas_wire::api::join_group::JoinGroupRequest;
-use barnabas_wire::api::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use barnabas_wire::api::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use barnabas_wire::api::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
-use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use barnabas_wire::api::produce::ProduceRequest;
+use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
 use super::broker::{self, NODE, OTHER_NODE, TOPIC};
 use super::client::{
     GROUP, commit, committed, fetch_response, join, join_request, newest, sync, wait_until_loaded,
 };
-use crate::support::{Broker, Log};
+use crate::support::{Broker, Log, replica, requests, until};
 
 async fn find(broker: &Broker, key_type: i8) -> (ErrorCode, i32) {
-    let request = FindCoordinatorRequest {
-        key_type,
-        coordinator_keys: vec![GROUP.into()],
-        ..FindCoordinatorRequest::default()
-    };
+    let request = FindCoordinatorRequest { key_type, ..requests::find_coordinator(GROUP) };
     let found = broker.call(newest::<FindCoordinatorRequest>(), &request).await;
     (found.coordinators[0].error_code, found.coordinators[0].node_id)
 }
@@ -66,20 +59,10 @@ async fn another_brokers_groups_are_not_served() {
 #[tokio::test]
 async fn rejects_commit_for_unknown_partitions() {
     let broker = broker::loaded().await;
-    let partition = |partition_index| OffsetCommitRequestPartition {
-        partition_index,
-        committed_offset: 1,
-        ..OffsetCommitRequestPartition::default()
-    };
-    let request = OffsetCommitRequest {
-        group_id: GROUP.into(),
-        topics: vec![OffsetCommitRequestTopic {
-            name: TOPIC.into(),
-            partitions: vec![partition(99), partition(0)],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    };
+    let mut request = requests::offset_commit(GROUP, TOPIC, Uuid::ZERO, 1);
+    let partitions = &mut request.topics[0].partitions;
+    partitions.push(partitions[0].clone());
+    partitions[0].partition_index = 99;
     let response = broker.call(8, &request).await;
     assert_eq!(response.topics.len(), 1);
     let codes = response.topics[0].partitions.iter().map(|it| (it.partition_index, it.error_code));
@@ -111,15 +94,8 @@ async fn rejects_offset_delete_for_unknown_partitions() {
 #[tokio::test]
 async fn clients_cannot_write_to_offsets_topic() {
     let broker = broker::start().await;
-    let request = ProduceRequest {
-        acks: 1,
-        topic_data: vec![TopicProduceData {
-            name: OFFSETS_TOPIC.into(),
-            partition_data: vec![PartitionProduceData { index: 0, records: Some(junk(&broker)) }],
-            ..TopicProduceData::default()
-        }],
-        ..ProduceRequest::default()
-    };
+    let produce = requests::produce(OFFSETS_TOPIC, Uuid::ZERO, 0, junk(&broker));
+    let request = ProduceRequest { acks: 1, ..produce };
     let response = broker.call(9, &request).await;
     let code = response.responses[0].partition_responses[0].error_code;
     assert_eq!(code, ErrorCode::INVALID_TOPIC_EXCEPTION);
@@ -140,9 +116,7 @@ async fn loading_skips_unknown_records() {
 
 /// A batch that no coordinator writes.
 fn junk(broker: &Broker) -> Bytes {
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(broker.node.clock.wall_ms(), Some(b"k"), Some(b"v"));
-    builder.build().to_bytes()
+    requests::record(BatchOptions::default(), broker.now_ms(), Some(b"k"), Some(b"v")).to_bytes()
 }
 
 /// Returns a broker with one stable member, and a second member's join request that will block.
@@ -273,12 +247,7 @@ async fn disk_error_during_load_takes_log_directory_offline() {
     let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
     broker.disk.inject(Fault { operation, path, after: 0, times: u64::MAX, kind });
     broker.elect(NODE).await;
-    let replica = broker.node.replicas.partitions.by_name(
-        &broker.node.cluster.image.load(),
-        OFFSETS_TOPIC,
-        0,
-    );
-    let dir = replica.unwrap().dir();
+    let dir = replica::find(&broker.node, OFFSETS_TOPIC, 0).dir();
     let offline = tokio::time::timeout(Duration::from_secs(20), dir.offline());
     offline.await.expect("replica should be reported offline");
 }
@@ -294,13 +263,7 @@ async fn does_not_load_groups_from_corrupt_batch() {
     broker.disk.flip_bit(Path::new(&segment), u64::try_from(HEADER_LEN).unwrap() + 10, 0);
     let log = Log::start();
     broker.elect(NODE).await;
-    let reported = async {
-        while !log.lines("barnabas_coordinators::shard").iter().any(|it| it.contains("checksum")) {
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(20), reported)
-        .await
-        .expect("corruption should be logged");
+    let lines = || log.lines("barnabas_coordinators::shard");
+    until("a logged corruption", async || lines().iter().any(|it| it.contains("checksum"))).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 2).await, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
 }

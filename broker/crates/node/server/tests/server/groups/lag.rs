@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::broker::{self, TOPIC};
 use super::client::{commit, join, sync};
-use crate::support::{Broker, Page};
+use crate::support::{Broker, Page, replica};
 
 fn has(broker: &Broker, expected: &str) -> bool {
     broker.node.metrics().lines().any(|line| line == expected)
@@ -17,13 +17,7 @@ fn has(broker: &Broker, expected: &str) -> bool {
 
 /// Appends two records to partition 0.
 fn produce_two(broker: &Broker) {
-    let image = broker.node.cluster.image.load_full();
-    let replica = broker
-        .node
-        .replicas
-        .partitions
-        .by_name(&image, TOPIC, 0)
-        .expect("partition 0 should be open");
+    let replica = replica::find(&broker.node, TOPIC, 0);
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for value in [b"one", b"two"] {
         builder.append(broker.node.clock.wall_ms(), None, Some(value));

@@ -1,12 +1,8 @@
 //! The lifecycle of a classic group.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
-use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
-use barnabas_partitions::Replica;
-use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_storage::directory::{OffsetCheckpoint, Offsets};
 use barnabas_storage::disk::OpenMode;
 use barnabas_storage::{CleanOptions, Disk, Pace};
@@ -18,10 +14,9 @@ use barnabas_wire::api::list_groups::ListGroupsRequest;
 
 use super::broker::{self, NODE, TOPIC, TOPIC_ID};
 use super::client::{
-    GROUP, commit, committed, heartbeat, join, join_request, leave, newest, sync, sync_request,
-    wait_until_loaded,
+    GROUP, commit, committed, heartbeat, join, join_request, leave, newest, sync, wait_until_loaded,
 };
-use crate::support::Broker;
+use crate::support::{Broker, records, replica, requests};
 
 async fn describe(broker: &Broker) -> DescribedGroup {
     let request = DescribeGroupsRequest { groups: vec![GROUP.into()], ..Default::default() };
@@ -31,10 +26,7 @@ async fn describe(broker: &Broker) -> DescribedGroup {
 #[tokio::test]
 async fn consumer_finds_coordinator_joins_and_leaves() {
     let broker = broker::start().await;
-    let request = FindCoordinatorRequest {
-        coordinator_keys: vec![GROUP.into()],
-        ..FindCoordinatorRequest::default()
-    };
+    let request = requests::find_coordinator(GROUP);
     let found = broker.call(newest::<FindCoordinatorRequest>(), &request).await;
     let coordinator = &found.coordinators[0];
     assert_eq!(coordinator.error_code, ErrorCode::NONE);
@@ -81,7 +73,7 @@ async fn groups_and_offsets_survive_kill_9() {
     let broker = broker.crash_and_reload().await;
     assert_eq!(describe(&broker).await, before);
     assert_eq!(heartbeat(&broker, &joined).await, ErrorCode::NONE);
-    let resynced = broker.call(5, &sync_request(&joined)).await;
+    let resynced = broker.call(5, &requests::sync_group(GROUP, &joined)).await;
     assert_eq!(resynced.assignment, joined.member_id);
     assert_eq!(committed(&broker, "simple").await, 42);
 }
@@ -94,8 +86,7 @@ async fn offsets_after_kafka_compaction_gap_survive_crash() {
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     let image = broker.node.cluster.image.load_full();
     let partition = partition_for(&image, GROUP).unwrap();
-    let replica =
-        broker.node.replicas.partitions.by_name(&image, OFFSETS_TOPIC, partition).unwrap();
+    let replica = replica::find(&broker.node, OFFSETS_TOPIC, partition);
     let path = replica.log.dir().join("00000000000000000000.log");
     let size = broker.disk.metadata(&path).unwrap().unwrap().size;
     assert_eq!(commit(&broker, GROUP, TOPIC, 6).await, ErrorCode::NONE);
@@ -166,38 +157,24 @@ async fn group_survives_leader_epoch_bump() {
     assert_eq!(commit(&broker, "other", TOPIC, 3).await, ErrorCode::NONE);
 }
 
-fn first_partition(broker: &Broker) -> Arc<Replica> {
-    let all = broker.node.replicas.partitions.all();
-    let mut found = all.into_iter().filter(|replica| replica.key.topic == TOPIC_ID);
-    found.find(|replica| replica.key.partition == 0).expect("partition 0 should be open")
-}
-
 /// At startup, a broker replays metadata from its earlier leader epochs.
 #[tokio::test]
 async fn stale_metadata_does_not_truncate_leader_epochs() {
     let broker = broker::start().await;
-    let replica = first_partition(&broker);
+    let replica = replica::find(&broker.node, TOPIC, 0);
     let append = || {
-        let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.append(broker.node.clock.wall_ms(), None, Some(b"value"));
-        let records = builder.build().to_bytes();
+        let records = requests::plain_record(broker.now_ms(), b"value");
         replica
             .produce(&records, false, true, broker.node.clock.as_ref())
             .expect("broker should be the leader");
     };
     append();
-    let leader_change = PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: TOPIC_ID,
-        leader: NODE,
-        ..PartitionChangeRecord::default()
-    };
-    broker.commit(&[MetadataRecord::PartitionChange(leader_change)]).await;
+    broker.commit(&[records::leader(TOPIC_ID, 0, NODE).into()]).await;
     append();
     let epochs = replica.log.epochs();
     assert_eq!(epochs.iter().map(|entry| entry.start_offset).collect::<Vec<_>>(), [0, 1]);
     let broker = broker.crash_and_restart_lagging().await;
-    assert_eq!(first_partition(&broker).log.epochs(), epochs);
+    assert_eq!(replica::find(&broker.node, TOPIC, 0).log.epochs(), epochs);
 }
 
 #[tokio::test]

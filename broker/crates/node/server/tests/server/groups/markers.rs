@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use barnabas_coordinators::TxnOperation;
-use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
+use barnabas_metadata::record::RegisterBrokerRecord;
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_transactions::{Producer, TopicPartition};
 use barnabas_wire::api::add_partitions_to_txn::{
@@ -11,7 +11,6 @@ use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnTopic,
 };
 use barnabas_wire::api::end_txn::EndTxnRequest;
-use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
 use barnabas_wire::api::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -26,7 +25,7 @@ use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, committed};
 use super::peers::{Received, Requests, THIRD_NODE, with_peers};
 use super::producers::{COMMIT, V1, add_partition, end, ended, init, with_retries};
-use crate::support::{Broker, records};
+use crate::support::{Broker, records, replica, requests};
 
 const REMOTE: &str = "remote";
 const REMOTE_ID: Uuid = Uuid([3; 16]);
@@ -47,11 +46,7 @@ async fn committing() -> (Broker, Requests, Producer, Received) {
 /// Commits a transaction of another producer in the same partition. Returns its producer id.
 async fn commit_another(broker: &Broker) -> i64 {
     let id = || "another".to_owned();
-    let request = InitProducerIdRequest {
-        transactional_id: Some(id()),
-        transaction_timeout_ms: 60_000,
-        ..InitProducerIdRequest::default()
-    };
+    let request = requests::init_producer_id(&id(), 60_000);
     let init = async || {
         let response = broker.call(4, &request).await;
         if response.error_code == ErrorCode::NONE { Ok(response) } else { Err(response.error_code) }
@@ -72,8 +67,7 @@ async fn commit_another(broker: &Broker) -> i64 {
 }
 
 async fn elect(broker: &Broker, topic_id: Uuid, leader: i32) {
-    let change = PartitionChangeRecord { partition_id: 0, topic_id, leader, ..Default::default() };
-    broker.commit(&[change.into()]).await;
+    broker.commit(&[records::leader(topic_id, 0, leader).into()]).await;
 }
 
 fn only_marker(received: &Received) -> WritableTxnMarker {
@@ -133,12 +127,7 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
         targets: vec![MarkerTarget { topic_id, partition_index: 0, leader_epoch }],
         ..WritableTxnMarker::default()
     };
-    let replica = broker
-        .node
-        .replicas
-        .partitions
-        .by_name(&broker.node.cluster.image.load(), TOPIC, 0)
-        .unwrap();
+    let replica = replica::find(&broker.node, TOPIC, 0);
     let before = replica.log.end_offset();
     let response = broker.call(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     let is_appended = replica.log.end_offset() > before;

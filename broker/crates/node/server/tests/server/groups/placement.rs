@@ -5,12 +5,10 @@ use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_groups::Placement;
 use barnabas_metadata::record::{BrokerFeature, MetadataRecord, RegisterBrokerRecord};
 use barnabas_metadata::restore::legacy_placement_record;
-use barnabas_partitions::AppendSource;
-use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_storage::Origin;
+use barnabas_records::BatchOptions;
 
 use super::broker::{self, OTHER_NODE};
-use crate::support::Broker;
+use crate::support::{Broker, replica, requests};
 
 /// Has a negative hash, so the two placements select different partitions.
 const GROUP: &str = "orders";
@@ -31,15 +29,9 @@ async fn register(broker: &Broker, features: [&str; 3]) {
 
 fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, last_write_ms: i64) {
     let key = [&[0, 2, 0, GROUP.len() as u8][..], GROUP.as_bytes()].concat();
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(last_write_ms, Some(&key), value);
-    let partitions = &broker.node.replicas.partitions;
-    let partition = placement.partition_of(GROUP, 4);
-    let replica =
-        partitions.by_name(&broker.node.cluster.image.load(), OFFSETS_TOPIC, partition).unwrap();
-    let source = AppendSource { origin: Origin::Replication, acks_all: true, leader_epoch: None };
-    let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
-    replica.append(&[builder.build()], source, clock, waiters).unwrap();
+    let batch = requests::record(BatchOptions::default(), last_write_ms, Some(&key), value);
+    let offsets = replica::find(&broker.node, OFFSETS_TOPIC, placement.partition_of(GROUP, 4));
+    replica::append(&broker.node, &offsets, batch);
 }
 
 async fn level(broker: &Broker) -> i16 {

@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
-use barnabas_metadata::image::{Delta, Provenance};
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
-use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
-use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
+use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_registry_api::Settings;
 use barnabas_server::http_api::HttpListeners;
 use barnabas_transactions::Producer;
@@ -17,12 +15,9 @@ use barnabas_wire::api::add_partitions_to_txn::{
 use barnabas_wire::api::describe_transactions::DescribeTransactionsRequest;
 use barnabas_wire::api::end_txn::EndTxnRequest;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
-use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
-use barnabas_wire::api::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
+use barnabas_wire::api::list_offsets::ListOffsetsRequest;
 use barnabas_wire::api::list_transactions::ListTransactionsRequest;
-use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use barnabas_wire::api::produce::ProduceRequest;
 use barnabas_wire::api::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -31,7 +26,7 @@ use futures::future::join_all;
 
 use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, fetch_response, wait_until_loaded};
-use crate::support::{Broker, records};
+use crate::support::{Broker, SOON, poll, records, requests};
 
 const ID: &str = "payments";
 pub(super) const COMMIT: bool = true;
@@ -83,23 +78,12 @@ pub(super) async fn end_transaction(broker: &Broker, producer: Producer, committ
 pub(super) async fn with_retries<T>(
     call: impl AsyncFn() -> Result<T, ErrorCode>,
 ) -> Result<T, ErrorCode> {
-    for _ in 0..5_000 {
-        match call().await {
-            Err(error) if error.is_retriable() => {
-                tokio::time::sleep(Duration::from_millis(2)).await;
-            }
-            result => return result,
-        }
-    }
-    panic!("retries exhausted");
+    let is_final = |result: &Result<T, ErrorCode>| !matches!(result, Err(it) if it.is_retriable());
+    poll(SOON, "a final response", async || Some(call().await).filter(is_final)).await
 }
 
 async fn init_once(broker: &Broker, timeout_ms: i32) -> Result<Producer, ErrorCode> {
-    let request = InitProducerIdRequest {
-        transactional_id: Some(ID.into()),
-        transaction_timeout_ms: timeout_ms,
-        ..InitProducerIdRequest::default()
-    };
+    let request = requests::init_producer_id(ID, timeout_ms);
     let response = broker.call(5, &request).await;
     let producer = Producer { id: response.producer_id, epoch: response.producer_epoch };
     if response.error_code == ErrorCode::NONE { Ok(producer) } else { Err(response.error_code) }
@@ -110,25 +94,11 @@ pub(super) async fn init(broker: &Broker) -> Producer {
 }
 
 fn produce_request(broker: &Broker, producer: Producer, base_sequence: i32) -> ProduceRequest {
-    let Producer { id, epoch } = producer;
-    let mut builder = BatchBuilder::new(BatchOptions {
-        producer: ProducerFields { id, epoch, base_sequence },
-        transactional: true,
-        ..BatchOptions::default()
-    });
-    builder.append(broker.node.clock.wall_ms(), None, Some(b"paid"));
-    let records = Some(builder.build().to_bytes());
-    let partition_data = vec![PartitionProduceData { index: 0, records }];
-    ProduceRequest {
-        transactional_id: Some(ID.into()),
-        acks: -1,
-        timeout_ms: 10_000,
-        topic_data: vec![TopicProduceData {
-            name: TOPIC.into(),
-            partition_data,
-            ..Default::default()
-        }],
-    }
+    let producer = ProducerFields { id: producer.id, epoch: producer.epoch, base_sequence };
+    let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
+    let records = requests::record(options, broker.now_ms(), None, Some(b"paid")).to_bytes();
+    let request = requests::produce(TOPIC, Uuid::ZERO, 0, records);
+    ProduceRequest { transactional_id: Some(ID.into()), ..request }
 }
 
 /// Produces a record to partition 0.
@@ -167,23 +137,19 @@ async fn end_offset(broker: &Broker, isolation_level: i8) -> i64 {
 
 /// Looks up an offset of partition 0 by timestamp.
 async fn offset_at(broker: &Broker, isolation_level: i8, timestamp: i64) -> (ErrorCode, i64) {
-    let partition = ListOffsetsPartition { timestamp, ..ListOffsetsPartition::default() };
-    let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition] }];
-    let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, timeout_ms: 0 };
+    let request =
+        ListOffsetsRequest { isolation_level, ..requests::list_offsets(TOPIC, timestamp) };
     let found = broker.call(7, &request).await.topics.remove(0).partitions.remove(0);
     (found.error_code, found.offset)
 }
 
 /// Waits until the last stable offset reaches the high watermark.
 async fn stable(broker: &Broker) -> i64 {
-    for _ in 0..5_000 {
-        let end_offset = [end_offset(broker, 1).await, end_offset(broker, 0).await];
-        if end_offset[0] == end_offset[1] {
-            return end_offset[0];
-        }
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-    panic!("transaction is still open");
+    poll(SOON, "the end of the transaction", async || {
+        let stable = end_offset(broker, 1).await;
+        (stable == end_offset(broker, 0).await).then_some(stable)
+    })
+    .await
 }
 
 pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &str) -> ErrorCode {
@@ -202,25 +168,18 @@ pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &s
 /// The state of the transactional id, once all partitions have their markers.
 pub(super) async fn ended(broker: &Broker) -> String {
     let request = DescribeTransactionsRequest { transactional_ids: vec![ID.into()] };
-    for _ in 0..5_000 {
+    poll(SOON, "the markers", async || {
         let described = broker.call(0, &request).await.transaction_states.remove(0);
         let is_loaded = described.error_code == ErrorCode::NONE;
-        if is_loaded && !described.transaction_state.starts_with("Prepare") {
-            return described.transaction_state;
-        }
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-    panic!("transaction did not complete");
+        Some(described.transaction_state).filter(|state| is_loaded && !state.starts_with("Prepare"))
+    })
+    .await
 }
 
 #[tokio::test]
 async fn finds_transaction_coordinator() {
     let broker = start().await;
-    let request = FindCoordinatorRequest {
-        key_type: 1,
-        coordinator_keys: vec![ID.into()],
-        ..FindCoordinatorRequest::default()
-    };
+    let request = FindCoordinatorRequest { key_type: 1, ..requests::find_coordinator(ID) };
     let found = broker.call(4, &request).await.coordinators.remove(0);
     assert_eq!((found.error_code, found.node_id), (ErrorCode::NONE, NODE));
 }
@@ -421,18 +380,9 @@ async fn replaced_coordinator_returns_not_coordinator() {
     let unknown_producer = Producer { id: 99, epoch: 0 };
     let unknown = with_retries(async || end(&broker, V2, unknown_producer, COMMIT).await).await;
     assert_eq!(unknown, Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING));
-    let image = broker.node.cluster.image.load_full();
-    let mut delta = Delta::new(&image);
-    for partition_id in 0..STATE_PARTITIONS {
-        let change = PartitionChangeRecord {
-            partition_id,
-            topic_id: STATE_ID,
-            leader: OTHER_NODE,
-            ..PartitionChangeRecord::default()
-        };
-        delta.replay(&MetadataRecord::PartitionChange(change)).unwrap();
-    }
-    let (next, changes) = delta.finish(Provenance::default());
+    let moved = (0..STATE_PARTITIONS).map(|it| records::leader(STATE_ID, it, OTHER_NODE).into());
+    let (next, changes) =
+        records::replay(&broker.node.cluster.image.load(), &Vec::from_iter(moved));
     broker.node.replicas.partitions.apply(&next, &changes).await;
     let late = end(&broker, V2, unknown_producer, COMMIT).await;
     assert_eq!(late, Err(ErrorCode::NOT_COORDINATOR));

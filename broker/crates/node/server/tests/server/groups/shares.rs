@@ -5,11 +5,9 @@ mod dead_letters;
 use std::time::Duration;
 
 use barnabas_coordinators::SHARE_STATE_TOPIC;
+use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::quota;
-use barnabas_metadata::record::{
-    ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord, MetadataRecord,
-    PartitionChangeRecord,
-};
+use barnabas_metadata::record::FeatureLevelRecord;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_server::http::HttpServer;
 use barnabas_server::lag::measure;
@@ -20,7 +18,7 @@ use barnabas_wire::api::alter_share_group_offsets::{
 use barnabas_wire::api::initialize_share_group_state::{
     InitializeShareGroupStateRequest, InitializeStateData, PartitionData as NewState,
 };
-use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use barnabas_wire::api::produce::ProduceRequest;
 use barnabas_wire::api::share_acknowledge::ShareAcknowledgeRequest;
 use barnabas_wire::api::share_fetch::{
     AcknowledgementBatch, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest,
@@ -32,11 +30,9 @@ use super::client::{GROUP, newest, wait_until_loaded};
 use super::producers::{
     ABORT, COMMIT, begin_transaction, coordinate_transactions, end_transaction,
 };
-use crate::support::{Broker, records};
+use crate::support::{Broker, records, requests, until};
 
 const STATE_ID: Uuid = Uuid([6; 16]);
-/// The group resource type.
-const GROUPS: i8 = 32;
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 
@@ -49,6 +45,10 @@ async fn start() -> Broker {
     broker.commit(&metadata).await;
     initialize(&broker, 1, 0).await;
     broker
+}
+
+async fn set_group(broker: &Broker, name: &str, value: &str) {
+    broker.commit(&[records::config(ConfigResource::group(GROUP), name, value)]).await;
 }
 
 /// Initializes the share state at an offset, as the group coordinator does.
@@ -75,25 +75,15 @@ async fn initialize_in(broker: &Broker, topic_id: Uuid, state: NewState) {
 
 /// Produces one batch with the given number of records.
 async fn produce(broker: &Broker, records: usize) {
-    produce_to(broker, (TOPIC, TOPIC_ID, 0), records).await;
+    produce_to(broker, TOPIC_ID, 0, records).await;
 }
 
-async fn produce_to(broker: &Broker, (topic, topic_id, index): (&str, Uuid, i32), records: usize) {
+async fn produce_to(broker: &Broker, topic_id: Uuid, index: i32, records: usize) {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for _ in 0..records {
         builder.append(1_000, None, Some(b"value"));
     }
-    let records = Some(builder.build().to_bytes());
-    let request = ProduceRequest {
-        acks: -1,
-        timeout_ms: 10_000,
-        topic_data: vec![TopicProduceData {
-            name: topic.into(),
-            topic_id,
-            partition_data: vec![PartitionProduceData { index, records }],
-        }],
-        ..ProduceRequest::default()
-    };
+    let request = requests::produce("", topic_id, index, builder.build().to_bytes());
     let response = broker.call(newest::<ProduceRequest>(), &request).await;
     assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
 }
@@ -189,13 +179,7 @@ async fn offline_directory_returns_not_leader() {
 async fn read_committed_skips_aborted_and_open_transactions() {
     let broker = start().await;
     coordinate_transactions(&broker).await;
-    let isolation = ConfigRecord {
-        resource_type: GROUPS,
-        resource_name: GROUP.to_owned(),
-        name: "share.isolation.level".to_owned(),
-        value: Some("read_committed".to_owned()),
-    };
-    broker.commit(&[isolation.into()]).await;
+    set_group(&broker, "share.isolation.level", "read_committed").await;
     // Each transaction takes two offsets: its record and its marker.
     for result in [ABORT, COMMIT] {
         let producer = begin_transaction(&broker).await;
@@ -215,13 +199,7 @@ async fn read_committed_skips_aborted_and_open_transactions() {
 #[tokio::test]
 async fn counts_acquisition_lock_timeouts() {
     let broker = start().await;
-    let brief = ConfigRecord {
-        resource_type: GROUPS,
-        resource_name: GROUP.to_owned(),
-        name: "share.record.lock.duration.ms".to_owned(),
-        value: Some("100".to_owned()),
-    };
-    broker.commit(&[brief.into()]).await;
+    set_group(&broker, "share.record.lock.duration.ms", "100").await;
     produce(&broker, 2).await;
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 1, 1)]);
     assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(0, 1, 2)]);
@@ -233,13 +211,7 @@ async fn counts_acquisition_lock_timeouts() {
 
 async fn await_metric(broker: &Broker, expected: &str) {
     let expected = format!("kafka_server_{expected}");
-    for _ in 0..1_000 {
-        if broker.node.metrics().lines().any(|line| line == expected) {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("missing metric {expected}");
+    until(&expected, async || broker.node.metrics().lines().any(|line| line == expected)).await;
 }
 
 #[tokio::test]
@@ -290,13 +262,8 @@ async fn throttled_fetch_still_returns_acquired_records() {
     produce(&broker, 1).await;
     produce(&broker, 1).await;
     // One batch is more than the quota allows in its whole window.
-    let limit = ClientQuotaRecord {
-        entity: vec![EntityData { entity_type: quota::CLIENT_ID.into(), entity_name: None }],
-        key: quota::CONSUMER_BYTE_RATE.into(),
-        value: 1.0,
-        remove: false,
-    };
-    broker.commit(&[limit.into()]).await;
+    let limit = records::default_quota(quota::CLIENT_ID, quota::CONSUMER_BYTE_RATE, Some(1.0));
+    broker.commit(&[limit]).await;
     let version = newest::<ShareFetchRequest>();
     let first = broker.call(version, &request("a", 0, &[])).await;
     assert_eq!(acquired(&first.responses[0].partitions[0]), [(0, 0, 1)]);
@@ -328,7 +295,7 @@ async fn limits_partitions_with_records_per_response() {
     };
     assert!(broker.call(newest::<ShareFetchRequest>(), &next).await.responses.is_empty());
     for partition in 0..partitions {
-        produce_to(&broker, (name, topic_id, partition), 1).await;
+        produce_to(&broker, topic_id, partition, 1).await;
     }
     next.topics.clear();
     let mut found = Vec::new();
@@ -355,7 +322,7 @@ async fn completes_fetch_once_loaded_partitions_reach_min_bytes() {
         for partition in 0..3 {
             let state = NewState { partition, state_epoch: 1, start_offset: 0 };
             initialize_in(&broker, topic_id, state).await;
-            produce_to(&broker, (name, topic_id, partition), 100).await;
+            produce_to(&broker, topic_id, partition, 100).await;
         }
         let requested = (0..3).map(|partition_index| FetchPartition {
             partition_index,
@@ -428,13 +395,7 @@ async fn evicts_unloadable_partition_when_last_member_leaves() {
     let response = broker.call(newest::<ShareFetchRequest>(), &brief).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(leave(&broker, "a").await, ErrorCode::NONE);
-    for _ in 0..1_000 {
-        if broker.node.coordinators.share_partitions.is_empty() {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("the share partition was not evicted");
+    until("eviction", async || broker.node.coordinators.share_partitions.is_empty()).await;
 }
 
 #[tokio::test]
@@ -459,13 +420,7 @@ async fn not_leader_error_includes_new_leader() {
     let broker = start().await;
     produce(&broker, 1).await;
     fetch(&broker, "a", 0, &[]).await;
-    let moved = MetadataRecord::PartitionChange(PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: TOPIC_ID,
-        leader: OTHER_NODE,
-        ..PartitionChangeRecord::default()
-    });
-    broker.commit(&[moved]).await;
+    broker.commit(&[records::leader(TOPIC_ID, 0, OTHER_NODE).into()]).await;
     let rejected = fetch(&broker, "a", 1, &[(0, 0, ACCEPT)]).await;
     let moved = ErrorCode::NOT_LEADER_OR_FOLLOWER;
     assert_eq!((rejected.acknowledge_error_code, rejected.error_code), (moved, moved));

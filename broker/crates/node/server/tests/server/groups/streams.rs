@@ -1,10 +1,8 @@
 //! The streams protocol (KIP-1071).
 
+use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::quota;
-use barnabas_metadata::record::{
-    ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord, MetadataRecord,
-    RegisterBrokerRecord,
-};
+use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord, RegisterBrokerRecord};
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_server::http::HttpServer;
 use barnabas_wire::api::StreamsGroupTopologyDescriptionUpdateRequest;
@@ -20,8 +18,6 @@ use super::client::{GROUP, newest, wait_until_loaded};
 use crate::support::{Broker, records};
 
 const CHANGELOG: &str = "app-counts-changelog";
-/// The group resource type.
-const GROUPS: i8 = 32;
 
 /// A broker with this level of `streams.version`, with no assignment delay.
 async fn start(feature_level: i16) -> Broker {
@@ -33,13 +29,7 @@ async fn ready(broker: Broker, feature_level: i16) -> Broker {
     let feature = FeatureLevelRecord { name: "streams.version".to_owned(), feature_level };
     let mut records: Vec<MetadataRecord> = vec![feature.into()];
     for name in ["streams.initial.rebalance.delay.ms", "streams.assignment.interval.ms"] {
-        let config = ConfigRecord {
-            resource_type: GROUPS,
-            resource_name: GROUP.to_owned(),
-            name: name.to_owned(),
-            value: Some("0".to_owned()),
-        };
-        records.push(config.into());
+        records.push(records::config(ConfigResource::group(GROUP), name, "0"));
     }
     broker.commit(&records).await;
     wait_until_loaded(&broker).await;
@@ -162,14 +152,8 @@ async fn internal_topics_require_create_permission() {
 
 /// Sets or removes a quota of one partition mutation per 1,000 s.
 fn creation_quota(is_limited: bool) -> MetadataRecord {
-    let default = EntityData { entity_type: quota::CLIENT_ID.into(), entity_name: None };
-    let record = ClientQuotaRecord {
-        entity: vec![default],
-        key: quota::CONTROLLER_MUTATION_RATE.into(),
-        value: 1e-3,
-        remove: !is_limited,
-    };
-    record.into()
+    let limit = is_limited.then_some(1e-3);
+    records::default_quota(quota::CLIENT_ID, quota::CONTROLLER_MUTATION_RATE, limit)
 }
 
 #[tokio::test]

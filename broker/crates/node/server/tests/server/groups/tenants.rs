@@ -3,13 +3,13 @@
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::usage::Meter;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::{DeleteGroupsRequest, InitProducerIdRequest};
+use barnabas_wire::api::DeleteGroupsRequest;
 
 use super::broker::{self, TOPIC};
 use super::client::{commit, join, join_request, wait_until_loaded};
 use super::producers::{coordinate_transactions, with_retries};
-use crate::support::Broker;
 use crate::support::usage::{measure, tenant};
+use crate::support::{Broker, requests};
 
 #[tokio::test]
 async fn rejects_only_new_groups_at_limit() {
@@ -43,11 +43,7 @@ async fn rejects_only_new_transactional_ids_at_limit() {
 }
 
 async fn init(broker: &Broker, id: &str) -> Result<(), ErrorCode> {
-    let request = InitProducerIdRequest {
-        transactional_id: Some(id.to_owned()),
-        transaction_timeout_ms: 60_000,
-        ..InitProducerIdRequest::default()
-    };
+    let request = requests::init_producer_id(id, 60_000);
     with_retries(async || match broker.call(5, &request).await.error_code {
         ErrorCode::NONE => Ok(()),
         error => Err(error),

@@ -7,12 +7,9 @@ use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_groups::Placement;
 use barnabas_metadata::link::LinkedTopic;
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
-use barnabas_partitions::{AppendSource, Replica};
-use barnabas_records::{
-    BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
-};
+use barnabas_partitions::Replica;
+use barnabas_records::{BatchOptions, ControlType, EncodedBatch};
 use barnabas_runtime::{Clock, SystemClock};
-use barnabas_storage::Origin;
 use barnabas_wire::api::list_transactions::{
     CoveredPartition, ListTransactionsRequest, ListTransactionsResponse,
 };
@@ -21,7 +18,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, commit, committed, fetch_response};
 use super::peers::{Requests, THIRD_NODE, with_peers};
-use crate::support::{Broker, records};
+use crate::support::{Broker, SOON, poll, records, replica, requests, until};
 
 const PRODUCER: i64 = 77;
 const STATE: &str = "__transaction_state";
@@ -33,16 +30,6 @@ const TIMEOUT_MAX_MS: i64 = 900_000;
 /// Check times. The transaction is overdue at the last two.
 const OVERDUE: [i64; 3] = [0, TIMEOUT_MAX_MS + 1, TIMEOUT_MAX_MS + 2];
 
-fn options(control: bool) -> BatchOptions {
-    let base_sequence = if control { -1 } else { 0 };
-    BatchOptions {
-        producer: ProducerFields { id: PRODUCER, epoch: 0, base_sequence },
-        transactional: true,
-        control,
-        ..BatchOptions::default()
-    }
-}
-
 /// An offset for partition 0 of the topic, as a record of type 1 with a value of version 3.
 fn offset(offset: i64) -> EncodedBatch {
     let text =
@@ -51,33 +38,16 @@ fn offset(offset: i64) -> EncodedBatch {
     let committed_ms = i64::MAX.to_be_bytes();
     let value =
         [&3_i16.to_be_bytes()[..], &offset.to_be_bytes(), &[0xff; 4], &text(""), &committed_ms];
-    let mut builder = BatchBuilder::new(options(false));
-    builder.append(0, Some(&key), Some(&value.concat()));
-    builder.build()
-}
-
-fn marker(kind: ControlType) -> EncodedBatch {
-    let mut builder = BatchBuilder::new(options(true));
-    let value = EndTxnMarker { coordinator_epoch: 0 }.encode();
-    builder.append(0, Some(&kind.key()), Some(&value));
-    builder.build()
+    requests::record(requests::transactional(PRODUCER, 0), 0, Some(&key), Some(&value.concat()))
 }
 
 fn replica(broker: &Broker) -> Arc<Replica> {
-    let image = broker.node.cluster.image.load_full();
     let partition = Placement::default().partition_of(GROUP, 4);
-    broker.node.replicas.partitions.by_name(&image, OFFSETS_TOPIC, partition).unwrap()
+    replica::find(&broker.node, OFFSETS_TOPIC, partition)
 }
 
 fn append(broker: &Broker, batch: EncodedBatch) {
-    append_to(broker, &replica(broker), batch);
-}
-
-fn append_to(broker: &Broker, replica: &Replica, batch: EncodedBatch) {
-    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-    let partitions = &broker.node.replicas.partitions;
-    let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
-    replica.append(&[batch], source, clock, waiters).unwrap();
+    replica::append(&broker.node, &replica(broker), batch);
 }
 
 /// A version 0 transaction state record, as Apache Kafka writes it.
@@ -95,9 +65,7 @@ fn state(status: u8, timeout_ms: i32, started_ms: i64, partition: i32) -> Encode
         &[0; 8],
         &started_ms.to_be_bytes(),
     ];
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(0, Some(b"\0\0\0\x03app"), Some(&value.concat()));
-    builder.build()
+    requests::record(BatchOptions::default(), 0, Some(b"\0\0\0\x03app"), Some(&value.concat()))
 }
 
 #[tokio::test]
@@ -106,7 +74,7 @@ async fn loads_transactional_offsets_only_if_committed() {
         let broker = broker::loaded().await;
         assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
         append(&broker, offset(9));
-        append(&broker, marker(kind));
+        append(&broker, replica::marker(PRODUCER, kind, 0));
         let broker = broker.crash_and_reload().await;
         assert_eq!(committed(&broker, GROUP).await, expected, "{kind:?}");
     }
@@ -127,39 +95,25 @@ async fn migrated_with(
     append(&broker, offset(9));
     broker.commit(&topic).await;
     let partition = replica(&broker).key.partition;
-    let state_replica = broker
-        .node
-        .replicas
-        .partitions
-        .by_name(&broker.node.cluster.image.load(), STATE, 0)
-        .unwrap();
-    append_to(&broker, &state_replica, state(partition));
+    let state_replica = replica::find(&broker.node, STATE, 0);
+    replica::append(&broker.node, &state_replica, state(partition));
     broker.crash_and_reload().await
 }
 
 /// Waits until the offsets partition has no open transaction.
 async fn ended(broker: &Broker) {
-    for _ in 0..5_000 {
-        let replica = replica(broker);
-        if replica.last_stable_offset() == replica.high_watermark() {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-    panic!("transaction is still open");
+    let replica = replica(broker);
+    until("the marker", async || replica.last_stable_offset() == replica.high_watermark()).await;
 }
 
 /// The state of the transactional id, once it is complete.
 async fn completed(broker: &Broker) -> String {
-    for _ in 0..5_000 {
+    poll(SOON, "a complete transaction", async || {
         let mut listed = broker.call(2, &ListTransactionsRequest::default()).await;
-        let found = listed.transaction_states.pop();
-        match found.filter(|found| found.transaction_state.starts_with("Complete")) {
-            Some(found) => return found.transaction_state,
-            None => tokio::time::sleep(Duration::from_millis(2)).await,
-        }
-    }
-    panic!("transaction did not complete");
+        let state = listed.transaction_states.pop()?.transaction_state;
+        state.starts_with("Complete").then_some(state)
+    })
+    .await
 }
 
 #[tokio::test]
@@ -217,26 +171,14 @@ async fn abort_waits_for_min_isr_without_reloading() {
 
 /// Waits until the transactional ids are loaded.
 async fn listed(broker: &Broker) {
-    for _ in 0..5_000 {
-        let listed = broker.call(2, &ListTransactionsRequest::default()).await;
-        if listed.error_code == ErrorCode::NONE {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
-    panic!("the transactional ids are not loaded");
+    let request = ListTransactionsRequest::default();
+    until("the ids to load", async || broker.call(2, &request).await.error_code.is_none()).await;
 }
 
 /// Re-elects the same leader to force a reload of the transaction state.
 async fn elect_again(broker: &Broker) {
     for leader in [-1, NODE] {
-        let change = PartitionChangeRecord {
-            partition_id: 0,
-            topic_id: STATE_ID,
-            leader,
-            ..PartitionChangeRecord::default()
-        };
-        broker.commit(&[change.into()]).await;
+        broker.commit(&[records::leader(STATE_ID, 0, leader).into()]).await;
     }
 }
 
@@ -251,13 +193,9 @@ async fn writes_markers_once_after_min_isr_is_restored() {
     broker.commit(&under_min_isr_topic()).await;
     broker.commit(&min_in_sync("1")).await;
     listed(&broker).await;
-    let state_replica = broker
-        .node
-        .replicas
-        .partitions
-        .by_name(&broker.node.cluster.image.load(), STATE, 0)
-        .unwrap();
-    append_to(&broker, &state_replica, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
+    let state_replica = replica::find(&broker.node, STATE, 0);
+    let decision = state(PREPARE_COMMIT, 0, 0, offsets.key.partition);
+    replica::append(&broker.node, &state_replica, decision);
     broker.commit(&min_in_sync("2")).await;
     elect_again(&broker).await;
     listed(&broker).await;
@@ -298,9 +236,8 @@ async fn aborts_hanging_transaction_after_max_timeout() {
 #[tokio::test]
 async fn does_not_abort_transaction_in_linked_topic() {
     let broker = broker::loaded().await;
-    let image = broker.node.cluster.image.load_full();
-    let copy = broker.node.replicas.partitions.by_name(&image, TOPIC, 0).unwrap();
-    append_to(&broker, &copy, offset(9));
+    let copy = replica::find(&broker.node, TOPIC, 0);
+    replica::append(&broker.node, &copy, offset(9));
     append(&broker, offset(9));
     broker.commit(&[LinkedTopic { topic_id: TOPIC_ID, ..LinkedTopic::default() }.record()]).await;
     assert!(!stays_open(&broker, &OVERDUE).await, "other topics are still checked");
@@ -317,12 +254,7 @@ async fn does_not_abort_transaction_tracked_by_coordinator() {
 /// A broker with an open transaction and a mock remote coordinator.
 async fn with_remote_coordinator() -> (Broker, Requests) {
     let (broker, requests) = with_peers().await;
-    let moved = PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: STATE_ID,
-        leader: OTHER_NODE,
-        ..PartitionChangeRecord::default()
-    };
+    let moved = records::leader(STATE_ID, 0, OTHER_NODE);
     broker.commit(&records::topic(STATE, STATE_ID, 1, &[THIRD_NODE, OTHER_NODE])).await;
     broker.commit(&[moved.into()]).await;
     append(&broker, offset(9));

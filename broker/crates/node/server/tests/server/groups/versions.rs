@@ -1,9 +1,7 @@
 //! Group APIs in every supported version.
 
 use barnabas_wire::api::join_group::JoinGroupRequest;
-use barnabas_wire::api::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 use barnabas_wire::api::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
@@ -11,7 +9,8 @@ use barnabas_wire::api::sync_group::SyncGroupRequest;
 use barnabas_wire::{ErrorCode, Message, Uuid};
 
 use super::broker::{self, TOPIC, TOPIC_ID};
-use super::client::{GROUP, commit, join_request, sync_request};
+use super::client::{GROUP, commit, join_request};
+use crate::support::requests;
 
 #[tokio::test]
 async fn every_version_of_joining_works() {
@@ -26,26 +25,11 @@ async fn every_version_of_joining_works() {
         assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
         let sync_version = version.min(SyncGroupRequest::VERSIONS.max);
         // Old versions of the JoinGroup response have no protocol type to copy.
-        let mut request = sync_request(&joined);
+        let mut request = requests::sync_group(GROUP, &joined);
         request.protocol_type = Some("consumer".into());
         let synced = broker.call(sync_version, &request).await;
         assert_eq!(synced.error_code, ErrorCode::NONE);
         assert_eq!(synced.assignment, joined.member_id);
-    }
-}
-
-fn commit_by_id(topic_id: Uuid, name: &str, offset: i64) -> OffsetCommitRequest {
-    OffsetCommitRequest {
-        group_id: GROUP.into(),
-        topics: vec![OffsetCommitRequestTopic {
-            name: name.into(),
-            topic_id,
-            partitions: vec![OffsetCommitRequestPartition {
-                committed_offset: offset,
-                ..OffsetCommitRequestPartition::default()
-            }],
-        }],
-        ..OffsetCommitRequest::default()
     }
 }
 
@@ -54,12 +38,12 @@ async fn every_version_commits() {
     let broker = broker::loaded().await;
     for version in OffsetCommitRequest::VERSIONS.iter() {
         let (id, name) = if version < 10 { (Uuid::ZERO, TOPIC) } else { (TOPIC_ID, "") };
-        let request = commit_by_id(id, name, i64::from(version));
+        let request = requests::offset_commit(GROUP, name, id, i64::from(version));
         let response = broker.call(version, &request).await;
         assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::NONE);
         assert_eq!(super::client::committed(&broker, GROUP).await, i64::from(version));
     }
-    let unknown = broker.call(10, &commit_by_id(Uuid([3; 16]), "", 1)).await;
+    let unknown = broker.call(10, &requests::offset_commit(GROUP, "", Uuid([3; 16]), 1)).await;
     assert_eq!(unknown.topics[0].partitions[0].error_code, ErrorCode::UNKNOWN_TOPIC_ID);
     assert_eq!(unknown.topics[0].topic_id, Uuid([3; 16]));
 }

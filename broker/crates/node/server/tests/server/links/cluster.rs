@@ -6,21 +6,18 @@ use std::sync::Arc;
 use barnabas_client::cluster::{Client, ClientConfig, ClientError, Isolation, LATEST};
 use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord};
 use barnabas_metadata::{EXTENSIONS_FEATURE, LiveConfig};
-use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::Machine;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::config::{BrokerConfig, Settings};
 use barnabas_server::node::NodeParts;
 use barnabas_server::{Node, links};
 use barnabas_storage::SimDisk;
+use barnabas_wire::Uuid;
 use barnabas_wire::api::OffsetFetchRequest;
-use barnabas_wire::api::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::support::{Broker, Builder, Quorum, listen, parts, records};
+use crate::support::{Broker, Builder, Quorum, listen, parts, records, requests};
 
 pub(super) const TOPIC: &str = "shop.orders";
 
@@ -75,9 +72,7 @@ impl Cluster {
 
     /// Appends one record with an idempotent producer.
     pub(super) async fn produce(&self, partition: i32) -> Result<(), ClientError> {
-        let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append(0, None, Some(b"value"));
-        self.client.produce(TOPIC, partition, batch.build().to_bytes(), -1).await
+        self.client.produce(TOPIC, partition, requests::plain_record(0, b"value"), -1).await
     }
 
     /// The end offset of each partition.
@@ -90,14 +85,8 @@ impl Cluster {
 
     /// Tries to commit an offset of partition 0, with leader epoch 0.
     pub(super) async fn commit(&self, group: &str, committed_offset: i64) -> bool {
-        let partitions = vec![OffsetCommitRequestPartition {
-            committed_offset,
-            committed_leader_epoch: 0,
-            ..Default::default()
-        }];
-        let topics =
-            vec![OffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }];
-        let request = OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() };
+        let mut request = requests::offset_commit(group, TOPIC, Uuid::ZERO, committed_offset);
+        request.topics[0].partitions[0].committed_leader_epoch = 0;
         let coordinator = self.client.coordinator(group).await.unwrap();
         let response = self.client.send_in(&coordinator, 8, 8, request).await.unwrap();
         response.topics[0].partitions[0].error_code.is_none()

@@ -8,22 +8,20 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::PartitionImage;
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord};
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_records::BatchOptions;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_runtime::{Clock, SystemClock};
 use barnabas_server::Node;
 use barnabas_server::follower::replicate;
 use barnabas_server::node::NodeParts;
 use barnabas_storage::ReadRequest;
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
-use barnabas_wire::api::produce::{
-    PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
-};
+use barnabas_wire::api::fetch::{FetchRequest, ReplicaState};
+use barnabas_wire::api::produce::{PartitionProduceResponse, ProduceRequest};
 use barnabas_wire::{Request as WireRequest, Uuid, VersionRange};
 use bytes::Bytes;
 use tokio::runtime::{self, Runtime};
 
-use crate::support::{Broker, Builder, Quorum, parts, records};
+use crate::support::{Broker, Builder, Quorum, parts, poll, records, requests};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
@@ -106,7 +104,8 @@ impl Cluster {
 
     /// Sets the partition's leader and ISR.
     pub(super) async fn elect(&self, leader: i32, isr: &[i32]) {
-        self.publish(&[change(leader, isr).into()]).await;
+        let (isr, change) = (Some(isr.to_vec()), records::leader(TOPIC_ID, 0, leader));
+        self.publish(&[PartitionChangeRecord { isr, ..change }.into()]).await;
     }
 
     pub(super) async fn partition(&self) -> Arc<PartitionImage> {
@@ -132,38 +131,21 @@ impl Cluster {
         acks: i16,
         records: Bytes,
     ) -> PartitionProduceResponse {
-        let request = ProduceRequest {
-            acks,
-            timeout_ms: 20_000,
-            topic_data: vec![TopicProduceData {
-                name: TOPIC.into(),
-                topic_id: TOPIC_ID,
-                partition_data: vec![PartitionProduceData { index: 0, records: Some(records) }],
-            }],
-            ..ProduceRequest::default()
-        };
+        let request = requests::produce(TOPIC, TOPIC_ID, 0, records);
+        let request = ProduceRequest { acks, timeout_ms: 20_000, ..request };
         let response = self.call(id, 9, request).await;
         response.responses[0].partition_responses[0].clone()
     }
 
     /// Polls until the condition holds.
     pub(super) async fn until(&self, what: &str, condition: impl Fn(&Self) -> bool) {
-        let waited = async {
-            while !condition(self) {
-                tokio::time::sleep(Duration::from_millis(2)).await;
-            }
-        };
-        assert!(tokio::time::timeout(TIMEOUT, waited).await.is_ok(), "timed out: {what}");
+        poll(TIMEOUT, what, async || condition(self).then_some(())).await;
     }
 
     /// Waits until the ISR is as given.
     pub(super) async fn until_isr(&self, isr: &[i32]) {
-        let waited = async {
-            while self.partition().await.isr != isr {
-                tokio::time::sleep(Duration::from_millis(2)).await;
-            }
-        };
-        assert!(tokio::time::timeout(TIMEOUT, waited).await.is_ok(), "never in sync: {isr:?}");
+        let holds = async || (self.partition().await.isr == isr).then_some(());
+        poll(TIMEOUT, &format!("the ISR {isr:?}"), holds).await;
     }
 
     /// Waits until all logs end at `end`, and asserts that they are byte-identical.
@@ -215,31 +197,13 @@ fn start_replication(node: Arc<Node>) -> Runtime {
     runtime
 }
 
-fn change(leader: i32, isr: &[i32]) -> PartitionChangeRecord {
-    PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: TOPIC_ID,
-        leader,
-        isr: Some(isr.to_vec()),
-        ..PartitionChangeRecord::default()
-    }
-}
-
 /// A Fetch of the partition, for version 15. `follower` is -1 for a consumer.
 pub(super) fn fetch(follower: i32, fetch_offset: i64) -> FetchRequest {
-    let partitions = vec![FetchPartition {
-        fetch_offset,
-        log_start_offset: 0,
-        partition_max_bytes: 1 << 20,
-        ..FetchPartition::default()
-    }];
     let replica_epoch = records::epoch_of(follower);
-    FetchRequest {
-        replica_state: ReplicaState { replica_id: follower, replica_epoch },
-        min_bytes: 1,
-        topics: vec![FetchTopic { topic_id: TOPIC_ID, partitions, ..FetchTopic::default() }],
-        ..FetchRequest::default()
-    }
+    let replica_state = ReplicaState { replica_id: follower, replica_epoch };
+    let mut request = requests::fetch(TOPIC, TOPIC_ID, &[(0, fetch_offset)]);
+    request.topics[0].partitions[0].log_start_offset = 0;
+    FetchRequest { replica_state, min_bytes: 1, ..request }
 }
 
 /// A batch of one record.
@@ -250,7 +214,5 @@ pub(super) fn batch(value: &[u8]) -> Bytes {
 pub(super) fn batch_with(options: BatchOptions, value: &[u8]) -> Bytes {
     static NOW: OnceLock<i64> = OnceLock::new();
     let now = *NOW.get_or_init(|| SystemClock::default().wall_ms());
-    let mut builder = BatchBuilder::new(options);
-    builder.append(now, Some(b"key"), Some(value));
-    builder.build().to_bytes()
+    requests::record(options, now, Some(b"key"), Some(value)).to_bytes()
 }

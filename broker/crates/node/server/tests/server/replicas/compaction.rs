@@ -1,60 +1,36 @@
 //! Compaction keeps tombstones and transaction markers until no replica needs them.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use barnabas_partitions::{AppendSource, CleanerSettings, clean_logs};
-use barnabas_records::{
-    BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
-};
+use barnabas_records::{BatchOptions, Batches, ControlType, EncodedBatch};
 use barnabas_replication::Partition;
-use barnabas_storage::{Origin, ReadRequest};
+use barnabas_storage::ReadRequest;
 
 use super::cluster::{Cluster, fetch};
+use crate::support::{replica, requests};
 
+const PRODUCER: i64 = 7;
 const COMPACTED: [(&str, &str); 3] = [
     ("cleanup.policy", "compact"),
     ("min.cleanable.dirty.ratio", "0"),
     ("delete.retention.ms", "0"),
 ];
 
-fn start_cleaner(cluster: &Cluster, id: i32) {
-    let node = cluster.node(id);
-    let live = &node.cluster.static_config;
-    let settings =
-        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(live) };
-    node.replicas.partitions.cleaner.set(settings, node.clock.monotonic_ms());
-    tokio::spawn(clean_logs(Arc::clone(&node.replicas.partitions)));
-}
-
-fn record(options: BatchOptions, key: &[u8], value: Option<&[u8]>) -> EncodedBatch {
-    let mut builder = BatchBuilder::new(options);
-    builder.append(0, Some(key), value);
-    builder.build()
-}
-
 fn plain(key: &str, value: Option<&str>) -> EncodedBatch {
-    record(BatchOptions::default(), key.as_bytes(), value.map(str::as_bytes))
+    requests::record(BatchOptions::default(), 0, Some(key.as_bytes()), value.map(str::as_bytes))
 }
 
-fn transactional(base_sequence: i32) -> BatchOptions {
-    let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
-    BatchOptions { producer, transactional: true, ..BatchOptions::default() }
+fn transactional(sequence: i32, key: &[u8], value: &[u8]) -> EncodedBatch {
+    requests::record(requests::transactional(PRODUCER, sequence), 0, Some(key), Some(value))
 }
 
 fn marker(kind: ControlType) -> EncodedBatch {
-    let value = EndTxnMarker { coordinator_epoch: 0 }.encode();
-    record(BatchOptions { control: true, ..transactional(-1) }, &kind.key(), Some(&value))
+    replica::marker(PRODUCER, kind, 0)
 }
 
 /// Appends at broker 0 and waits until `replicas` have committed the batch. Returns its offset.
 async fn append(cluster: &Cluster, replicas: &[i32], batch: EncodedBatch) -> i64 {
     let (node, leader) = (cluster.node(0), cluster.replica(0));
     let offset = leader.log.end_offset();
-    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-    leader
-        .append(&[batch], source, node.clock.as_ref(), &node.replicas.partitions.waiters)
-        .unwrap();
+    replica::append(&node, &leader, batch);
     let is_committed = |id: &i32| cluster.replica(*id).high_watermark() > offset;
     cluster.until("committed", |_| replicas.iter().all(is_committed)).await;
     offset
@@ -85,10 +61,10 @@ async fn retains_tombstones_and_markers_for_offline_replica() {
     let settings = [("replica.fetch.wait.max.ms", "10")];
     let cluster = Cluster::start_with(&COMPACTED, &settings).await;
     let (all, present) = ([0, 1, 2], [0, 1]);
-    all.iter().for_each(|id| start_cleaner(&cluster, *id));
+    all.iter().for_each(|id| replica::start_cleaner(&cluster.node(*id)));
     let good = append(&cluster, &all, plain("key", Some("good"))).await;
     let deleted = append(&cluster, &all, plain("deleted", Some("value"))).await;
-    let aborted = append(&cluster, &all, record(transactional(0), b"key", Some(b"aborted"))).await;
+    let aborted = append(&cluster, &all, transactional(0, b"key", b"aborted")).await;
 
     cluster.suspend(2).await;
     cluster.elect(0, &present).await;
@@ -96,7 +72,7 @@ async fn retains_tombstones_and_markers_for_offline_replica() {
     let tombstone = append(&cluster, &present, plain("deleted", None)).await;
     // Enough transactions that the producer's state no longer needs the aborted batch.
     for sequence in 1..10 {
-        append(&cluster, &present, record(transactional(sequence), b"other", Some(b"v"))).await;
+        append(&cluster, &present, transactional(sequence, b"other", b"v")).await;
         append(&cluster, &present, marker(ControlType::Commit)).await;
         compact(&cluster, &present).await;
     }

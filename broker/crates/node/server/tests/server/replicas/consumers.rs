@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use barnabas_metadata::record::RegisterBrokerRecord;
 use barnabas_records::Batches;
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::{ErrorCode, Records};
 
 use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch};
-use crate::support::records;
+use crate::support::{records, requests};
 
 const RACKS: &[(&str, &str)] =
     &[("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector")];
@@ -25,22 +25,8 @@ async fn fetch_within(
     offset: i64,
     rack: &str,
 ) -> PartitionData {
-    let request = FetchRequest {
-        max_wait_ms,
-        min_bytes: 1,
-        session_epoch: -1,
-        rack_id: rack.into(),
-        topics: vec![FetchTopic {
-            topic: TOPIC.into(),
-            topic_id: TOPIC_ID,
-            partitions: vec![FetchPartition {
-                fetch_offset: offset,
-                partition_max_bytes: 1 << 20,
-                ..FetchPartition::default()
-            }],
-        }],
-        ..FetchRequest::default()
-    };
+    let request = requests::fetch(TOPIC, TOPIC_ID, &[(0, offset)]);
+    let request = FetchRequest { max_wait_ms, min_bytes: 1, rack_id: rack.into(), ..request };
     let response = cluster.call(id, version, request).await;
     response.responses[0].partitions[0].clone()
 }

@@ -1,9 +1,9 @@
 //! Leader changes keep acknowledged records exactly once and truncate divergent records.
 
-use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::ErrorCode;
 
 use super::cluster::{Cluster, batch, batch_with};
+use crate::support::requests;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn former_leader_truncates_unreplicated_records() {
@@ -45,10 +45,7 @@ async fn empty_leader_epochs_do_not_block_replication() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_leader_deduplicates_retry() {
     let cluster = Cluster::start(&[]).await;
-    let producer = |sequence| BatchOptions {
-        producer: ProducerFields { id: 7, epoch: 0, base_sequence: sequence },
-        ..BatchOptions::default()
-    };
+    let producer = |sequence| requests::idempotent(7, sequence);
     for sequence in 0..3 {
         let response = cluster.produce(0, -1, batch_with(producer(sequence), b"once")).await;
         assert_eq!(response.base_offset, i64::from(sequence));

@@ -5,9 +5,7 @@ use std::time::{Duration, Instant};
 use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_replication::OutOfRangeAction;
 use barnabas_storage::EpochEnd;
-use barnabas_wire::api::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsTopic,
-};
+use barnabas_wire::api::delete_records::{DeleteRecordsPartitionResult, DeleteRecordsRequest};
 use barnabas_wire::api::fetch::FetchRequest;
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use barnabas_wire::{ErrorCode, Records};
@@ -15,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch, fetch};
-use crate::support::records;
+use crate::support::{records, requests};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acks_all_records_reach_every_replica() {
@@ -138,13 +136,7 @@ pub(super) async fn delete(
     offset: i64,
     timeout_ms: i32,
 ) -> DeleteRecordsPartitionResult {
-    let request = DeleteRecordsRequest {
-        topics: vec![DeleteRecordsTopic {
-            name: TOPIC.into(),
-            partitions: vec![DeleteRecordsPartition { partition_index: 0, offset }],
-        }],
-        timeout_ms,
-    };
+    let request = DeleteRecordsRequest { timeout_ms, ..requests::delete_records(TOPIC, offset) };
     cluster.call(0, 2, request).await.topics[0].partitions[0].clone()
 }
 

@@ -1,5 +1,6 @@
 //! Partitions that a fetch session does not read until they change.
 
+use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 

@@ -1,15 +1,12 @@
 //! Transactions that Apache Kafka left in PrepareCommit or PrepareAbort.
 
-use barnabas_metadata::record::{
-    MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
-};
-use barnabas_partitions::{AppendSource, PartitionKey};
-use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch, ProducerFields};
-use barnabas_storage::Origin;
+use barnabas_partitions::PartitionKey;
+use barnabas_records::{BatchOptions, EncodedBatch};
 use barnabas_wire::Uuid;
 use barnabas_wire::api::ListTransactionsRequest;
 
 use super::cluster::{Cluster, KEY, TOPIC};
+use crate::support::{records, replica, requests};
 
 const PRODUCER: i64 = 4_711;
 const STATE: PartitionKey = PartitionKey { topic: Uuid([8; 16]), partition: 0 };
@@ -18,25 +15,6 @@ const COORDINATOR: i32 = 1;
 const NO_LEADER: i32 = -1;
 const PREPARE_COMMIT: u8 = 2;
 const PREPARE_ABORT: u8 = 3;
-
-/// `__transaction_state` on broker 1 only, so that the data partition's leader has no copy.
-fn state_topic() -> [MetadataRecord; 2] {
-    let (topic_id, replicas) = (STATE.topic, vec![COORDINATOR]);
-    [
-        TopicRecord { name: "__transaction_state".into(), topic_id }.into(),
-        PartitionRecord {
-            partition_id: 0,
-            topic_id,
-            isr: replicas.clone(),
-            replicas,
-            leader: COORDINATOR,
-            leader_epoch: 0,
-            partition_epoch: 0,
-            ..PartitionRecord::default()
-        }
-        .into(),
-    ]
-}
 
 /// A version 0 transaction state record.
 fn decision(status: u8) -> EncodedBatch {
@@ -50,24 +28,13 @@ fn decision(status: u8) -> EncodedBatch {
         &[0, 0, 0, 1, 0, 0, 0, 0],
         &[0; 16],
     ];
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(0, Some(&[&[0, 0][..], &text("app")].concat()), Some(&value.concat()));
-    builder.build()
-}
-
-fn record(base_sequence: i32) -> EncodedBatch {
-    let producer = ProducerFields { id: PRODUCER, epoch: 0, base_sequence };
-    let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
-    let mut builder = BatchBuilder::new(options);
-    builder.append(0, None, Some(b"in a transaction"));
-    builder.build()
+    let key = [&[0, 0][..], &text("app")].concat();
+    requests::record(BatchOptions::default(), 0, Some(&key), Some(&value.concat()))
 }
 
 fn append(cluster: &Cluster, broker: i32, key: &PartitionKey, batch: EncodedBatch) {
-    let partitions = &cluster.node(broker).replicas.partitions;
-    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-    let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
-    partitions.get(key).unwrap().append(&[batch], source, clock, waiters).unwrap();
+    let node = cluster.node(broker);
+    replica::append(&node, &node.replicas.partitions.get(key).unwrap(), batch);
 }
 
 fn end_of_state(cluster: &Cluster) -> i64 {
@@ -82,22 +49,18 @@ fn is_ready(cluster: &Cluster) -> bool {
 
 /// Sets the leader of the transaction state partition.
 async fn elect(cluster: &Cluster, leader: i32) {
-    let change = PartitionChangeRecord {
-        partition_id: STATE.partition,
-        topic_id: STATE.topic,
-        leader,
-        ..PartitionChangeRecord::default()
-    };
-    cluster.publish(&[change.into()]).await;
+    cluster.publish(&[records::leader(STATE.topic, STATE.partition, leader).into()]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn markers_of_prepared_transactions_reach_all_replicas() {
     let cluster = Cluster::start(&[]).await;
-    cluster.publish(&state_topic()).await;
+    // On one broker only, so that the data partition's leader has no copy.
+    cluster.publish(&records::topic("__transaction_state", STATE.topic, 1, &[COORDINATOR])).await;
     for (sequence, status) in [(0, PREPARE_COMMIT), (1, PREPARE_ABORT)] {
         let begin = cluster.replica(0).log.end_offset();
-        append(&cluster, 0, &KEY, record(sequence));
+        let options = requests::transactional(PRODUCER, sequence);
+        append(&cluster, 0, &KEY, requests::record(options, 0, None, Some(b"in a transaction")));
         cluster.until_same(begin + 1).await;
         assert_eq!(cluster.replica(2).last_stable_offset(), begin);
         // Once loaded, the coordinator rereads its log only after a re-election.

@@ -3,10 +3,8 @@
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{AclsImage, Delta, Provenance};
-use barnabas_metadata::record::{
-    AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
-};
+use barnabas_metadata::image::AclsImage;
+use barnabas_metadata::record::RemoveAccessControlEntryRecord;
 use barnabas_net::ListenerRole;
 use barnabas_server::Node;
 use barnabas_server::access::{Authorizer, Operation, ResourceType};
@@ -34,18 +32,13 @@ fn additional_permissions(key: ApiKey) -> &'static [(Operation, ResourceType)] {
 /// Builds ACLs that grant a principal permissions on wildcard resources.
 fn grant(
     permissions: impl Iterator<Item = (Operation, ResourceType)>,
-    (principal, host): (&str, &str),
+    principal: &str,
+    host: &str,
 ) -> AclsImage {
-    let mut delta = Delta::new(&Image::default());
-    for (id, (operation, resource_type)) in (1..).zip(permissions) {
-        let entry = AccessControlEntryRecord {
-            principal: principal.to_owned(),
-            host: host.to_owned(),
-            ..records::grant(id, operation, resource_type, "*")
-        };
-        delta.replay(&MetadataRecord::from(entry)).expect("record should replay");
-    }
-    delta.finish(Provenance::default()).0.acls
+    let acls = (1..).zip(permissions).map(|(id, (operation, resource_type))| {
+        records::only_for(principal, host, records::grant(id, operation, resource_type, "*"))
+    });
+    records::replay(&Image::default(), &Vec::from_iter(acls)).0.acls
 }
 
 fn enforce_acls(node: &mut Node) {
@@ -62,21 +55,21 @@ async fn apis_require_same_acls_as_apache_kafka() {
             let (key, version) = (route.key(), route.versions().max);
             let is_silent = permissions(key, version, role).is_empty()
                 || matches!(denial(key, version, role), Denial::Omitted | Denial::Open);
-            for (subject, is_match) in [
-                (("User:ANONYMOUS", "10.0.0.9"), true),
-                (("User:*", "*"), true),
-                (("User:other", "*"), false),
-                (("User:ANONYMOUS", "10.0.0.8"), false),
+            for (user, host, is_match) in [
+                ("User:ANONYMOUS", "10.0.0.9", true),
+                ("User:*", "*", true),
+                ("User:other", "*", false),
+                ("User:ANONYMOUS", "10.0.0.8", false),
             ] {
                 let needed = permissions(key, version, role)
                     .iter()
                     .chain(additional_permissions(key))
                     .copied();
-                authorizer.apply(&grant(needed, subject));
+                authorizer.apply(&grant(needed, user, host));
                 let response = broker.sample_response(role, key, version).await;
                 let is_denied = response.contains("AUTHORIZATION_FAILED");
                 let expected = !is_match && !is_silent;
-                assert_eq!(is_denied, expected, "{key}, {role:?}, {subject:?}: {response}");
+                assert_eq!(is_denied, expected, "{key}, {role:?}, {user} {host}: {response}");
             }
         }
     }

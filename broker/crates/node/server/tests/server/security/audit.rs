@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::sasl::SaslFixture;
 use crate::connection::encryption;
-use crate::support::{Log, listen_with_tls, parts};
+use crate::support::{Log, listen_with_tls, parts, until};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 const GUESSES: usize = 50;
@@ -68,12 +68,7 @@ async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
     let hung_up = client.read_to_end(&mut rest);
     timeout(TIMEOUT, hung_up).await.expect("broker should disconnect").unwrap();
     drop(client);
-    let ended = async {
-        while node.connections.admission.connections() > 0 {
-            tokio::task::yield_now().await;
-        }
-    };
-    timeout(TIMEOUT, ended).await.unwrap();
+    until("the disconnect", async || node.connections.admission.connections() == 0).await;
 }
 
 #[tokio::test]

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
-use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
 use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_quorum::QuorumView;
 use barnabas_server::Node;
@@ -15,12 +14,11 @@ use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::controller_link::{
     ControllerLink, ControllerScope, ControllerUnavailable, ForwardOutcome, QuorumState,
 };
-use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::envelope::DefaultPrincipalData;
 use barnabas_wire::api::{
     BrokerHeartbeatRequest, CreateTopicsRequest, EnvelopeRequest, MetadataRequest,
 };
-use barnabas_wire::{ApiKey, ErrorCode, SecretBytes, Uuid};
+use barnabas_wire::{ApiKey, ErrorCode, SecretBytes};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
@@ -28,7 +26,7 @@ use tokio::time::Instant;
 use super::broker;
 use super::charges::RecordingQuotas;
 use crate::support::{
-    Broker, Builder, LocalClient, Log, connection, deny_by_default, frame, parts, records,
+    Broker, Builder, LocalClient, Log, connection, deny_by_default, frame, parts, records, requests,
 };
 
 const CLIENT_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
@@ -39,32 +37,15 @@ const VERSION: i16 = 7;
 /// A controller that allows `User:ann` to create topic `new` from [`CLIENT_IP`]. `User:broker` is a
 /// node.
 async fn controller() -> Broker {
+    let create = |id| records::grant(id, Operation::Create, ResourceType::Topic, "new");
+    let forward = records::grant(2, Operation::ClusterAction, ResourceType::Cluster, "*");
     let metadata = [
-        grant(1, (ResourceType::Topic, "new"), ("User:ann", "10.0.0.9"), Operation::Create),
-        grant(2, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction),
-        grant(3, (ResourceType::Topic, "new"), ("Group:oauth:p:a", "*"), Operation::Create),
+        records::only_for("User:ann", "10.0.0.9", create(1)),
+        records::only_for("User:broker", "*", forward),
+        records::only_for("Group:oauth:p:a", "*", create(3)),
         records::broker(1, "127.0.0.1", 9092).into(),
     ];
     broker::start_with(&metadata, |node| node.security.authorizer = deny_by_default()).await
-}
-
-pub(super) fn grant(
-    id: u8,
-    (resource_type, name): (ResourceType, &str),
-    (principal, host): (&str, &str),
-    operation: Operation,
-) -> MetadataRecord {
-    let entry = AccessControlEntryRecord {
-        id: Uuid([id; 16]),
-        resource_type: resource_type.code().cast_signed(),
-        resource_name: name.to_owned(),
-        pattern_type: 3,
-        principal: principal.to_owned(),
-        host: host.to_owned(),
-        operation: operation.code().cast_signed(),
-        permission_type: 3,
-    };
-    entry.into()
 }
 
 fn node_without_acls() -> Arc<Node> {
@@ -150,13 +131,7 @@ fn connect(node: &Arc<Node>, role: ListenerRole, user: &str, address: IpAddr) ->
 }
 
 fn creation(topic: &str) -> CreateTopicsRequest {
-    let topic = CreatableTopic {
-        name: topic.to_owned(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    CreateTopicsRequest { topics: vec![topic], timeout_ms: 1_000, validate_only: false }
+    requests::create_topics([requests::topic(topic, 1, 1, &[])])
 }
 
 async fn create(node: &Arc<Node>, user: &str, address: IpAddr, topic: &str) -> ErrorCode {

@@ -12,6 +12,7 @@ use barnabas_http_api::{
     AccessControl, Api, ApiKind, ApiRequest, ApiResponse, Caller, ClusterAccess, EnvelopePayload,
     ForwardError, Method, header,
 };
+use barnabas_metadata::record::MetadataRecord;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_net::{ListenerConfig, ListenerRole, bind};
 use barnabas_runtime::network::{Dialer, SocketBuffers, TcpDialer, TcpNetwork};
@@ -30,7 +31,6 @@ use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
 use super::broker;
-use super::envelope::grant;
 use crate::support::{
     Broker, Builder, LocalClient, Quorum, TIMEOUT, deny_by_default, parts, records, wire,
 };
@@ -87,6 +87,11 @@ impl Quotas for Policy {
     }
 }
 
+fn cluster_action(principal: &str) -> MetadataRecord {
+    let acl = records::grant(2, Operation::ClusterAction, ResourceType::Cluster, "*");
+    records::only_for(principal, "*", acl)
+}
+
 fn caller(name: &str, host: u8) -> Caller {
     Caller::new(Principal::user(name), [10, 0, 0, host].into(), Arc::new(Policy))
 }
@@ -130,12 +135,9 @@ impl TwoBrokers {
             members.push((member, listeners));
             addresses.push(PeerAddress { id, host: "127.0.0.1".to_owned(), port });
         }
-        let brokers = ("User:ANONYMOUS", "*");
-        let acls = [
-            grant(1, (ResourceType::Topic, "t"), ("User:ann", "10.0.0.9"), Operation::Read),
-            grant(2, (ResourceType::Cluster, "*"), brokers, Operation::ClusterAction),
-        ];
-        quorum.commit(&acls).await;
+        let read = records::grant(1, Operation::Read, ResourceType::Topic, "t");
+        let read = records::only_for("User:ann", "10.0.0.9", read);
+        quorum.commit(&[read, cluster_action("User:ANONYMOUS")]).await;
         quorum.commit(&records::topic("t", Uuid([7; 16]), 1, &[3])).await;
         let access = members[0].1.cluster_access();
         Self { access, api, addresses, http, running: (quorum, members, stop) }
@@ -235,12 +237,7 @@ async fn accepts_one_delegation_from_brokers_only() {
         (Some(KIND), "broker", "PLAINTEXT", None),
         (None, "broker", "INTERNAL", None),
     ] {
-        let acls = [grant(
-            1,
-            (ResourceType::Cluster, "*"),
-            ("User:broker", "*"),
-            Operation::ClusterAction,
-        )];
+        let acls = [cluster_action("User:broker")];
         let broker = broker::start_with(&acls, |node| {
             node.security.authorizer = deny_by_default();
             node.http_apis = HttpApis::new("INTERNAL", api);

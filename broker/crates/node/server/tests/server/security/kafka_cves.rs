@@ -1,63 +1,34 @@
 //! Regression tests for past Apache Kafka vulnerabilities.
 
-use std::sync::Arc;
-
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{AclsImage, Delta, Provenance};
+use barnabas_metadata::image::AclsImage;
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
 use barnabas_server::access::{
-    Authorizer, Operation, Principal, Requester, Resource, ResourceType, StandardAuthorizer,
+    Authorizer, Operation, Principal, Requester, Resource, ResourceType,
 };
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, ReplicaState};
-use barnabas_wire::api::{FetchRequest, InitProducerIdRequest};
-use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{self, TOPIC, TOPIC_ID};
-use crate::support::deny_by_default;
+use crate::support::{deny_by_default, records, requests};
 
 const DENY: i8 = 2;
-const ALLOW: i8 = 3;
 /// The first version in which the follower's state is a tagged field.
 const WITH_REPLICA_STATE: i16 = 15;
 
-/// An ACL for all users.
-fn entry(
-    id: u8,
-    (operation, resource_type): (Operation, ResourceType),
-    permission_type: i8,
-) -> AccessControlEntryRecord {
-    AccessControlEntryRecord {
-        id: Uuid([id; 16]),
-        resource_type: resource_type.code().cast_signed(),
-        resource_name: "*".to_owned(),
-        pattern_type: 3,
-        principal: "User:*".to_owned(),
-        host: "*".to_owned(),
-        operation: operation.code().cast_signed(),
-        permission_type,
-    }
-}
-
 fn acls(entries: &[AccessControlEntryRecord]) -> AclsImage {
-    let mut delta = Delta::new(&Image::default());
-    for entry in entries {
-        delta.replay(&MetadataRecord::from(entry.clone())).expect("record should replay");
-    }
-    delta.finish(Provenance::default()).0.acls
-}
-
-fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
-    let authorizer = deny_by_default();
-    authorizer.apply(&acls(entries));
-    authorizer
+    let entries = Vec::from_iter(entries.iter().cloned().map(MetadataRecord::from));
+    records::replay(&Image::default(), &entries).0.acls
 }
 
 /// CVE-2018-1288: a follower's fetch reports to the leader what is replicated.
 #[tokio::test]
 async fn read_permission_does_not_allow_follower_fetch() {
-    let read = entry(1, (Operation::Read, ResourceType::Topic), ALLOW);
+    let read = records::grant(1, Operation::Read, ResourceType::Topic, "*");
     let broker =
-        broker::start_with(&[read.into()], |node| node.security.authorizer = authorizer(&[])).await;
+        broker::start_with(&[read.into()], |node| node.security.authorizer = deny_by_default())
+            .await;
     for version in [12, 17] {
         for (replica, expected) in
             [(-1, ErrorCode::NONE), (2, ErrorCode::TOPIC_AUTHORIZATION_FAILED)]
@@ -81,16 +52,12 @@ async fn read_permission_does_not_allow_follower_fetch() {
 /// CVE-2018-17196: IdempotentWrite must not grant access to transactional IDs.
 #[tokio::test]
 async fn transactional_id_requires_its_own_acl() {
-    let idempotent = entry(1, (Operation::IdempotentWrite, ResourceType::Cluster), ALLOW);
-    let write = entry(2, (Operation::Write, ResourceType::Topic), ALLOW);
+    let idempotent = records::grant(1, Operation::IdempotentWrite, ResourceType::Cluster, "*");
+    let write = records::grant(2, Operation::Write, ResourceType::Topic, "*");
     let metadata = [idempotent.into(), write.into()];
     let broker =
-        broker::start_with(&metadata, |node| node.security.authorizer = authorizer(&[])).await;
-    let request = InitProducerIdRequest {
-        transactional_id: Some("payments".to_owned()),
-        transaction_timeout_ms: 1000,
-        ..InitProducerIdRequest::default()
-    };
+        broker::start_with(&metadata, |node| node.security.authorizer = deny_by_default()).await;
+    let request = requests::init_producer_id("payments", 1000);
     let response = broker.call(4, &request).await;
     assert_eq!(response.error_code, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }
@@ -98,14 +65,17 @@ async fn transactional_id_requires_its_own_acl() {
 /// CVE-2024-27309: removing an ACL also dropped another ACL of the same resource.
 #[test]
 fn removing_acl_keeps_other_acls() {
-    let topic = |operation| (operation, ResourceType::Topic);
+    let allow = |id, operation| records::grant(id, operation, ResourceType::Topic, "*");
+    let deny =
+        |id, operation| AccessControlEntryRecord { permission_type: DENY, ..allow(id, operation) };
     let entries = [
-        entry(1, topic(Operation::Read), DENY),
-        entry(2, topic(Operation::Write), DENY),
-        entry(3, topic(Operation::Describe), DENY),
-        AccessControlEntryRecord { operation: 2, ..entry(4, topic(Operation::Read), ALLOW) },
+        deny(1, Operation::Read),
+        deny(2, Operation::Write),
+        deny(3, Operation::Describe),
+        AccessControlEntryRecord { operation: 2, ..allow(4, Operation::Read) },
     ];
-    let authorizer = authorizer(&entries);
+    let authorizer = deny_by_default();
+    authorizer.apply(&acls(&entries));
     let principal = Principal::anonymous();
     let address = [10, 0, 0, 9].into();
     let requester = Requester { principal: &principal, address, client_id: None };

@@ -9,9 +9,8 @@ use barnabas_server::api::ROUTES;
 use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{ApiKey, Decoder, Encoder, Frame, Message, Request, encode_request};
 
-use super::broker;
 use super::charges::RecordingQuotas;
-use super::samples;
+use super::{broker, samples};
 use crate::support::{Broker, LocalClient, connection, deny_by_default};
 
 const THROTTLE_MS: i32 = 1_234;

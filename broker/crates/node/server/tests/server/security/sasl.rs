@@ -29,7 +29,7 @@ use super::broker;
 use super::charges::RecordingQuotas;
 use crate::support::{Broker, LocalClient};
 
-const CONFIG: &str = r#"
+pub(super) const CONFIG: &str = r#"
 process.roles=broker,controller
 node.id=1
 listeners=CLIENTS://:9092,CONTROLLER://localhost:9093

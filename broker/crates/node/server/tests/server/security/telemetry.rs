@@ -3,25 +3,22 @@
 use std::sync::Arc;
 
 use barnabas_http::client::Url;
-use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
+use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::record::MetadataRecord;
 use barnabas_net::ListenerRole;
 use barnabas_records::compression::compress_into;
 use barnabas_records::{BatchError, Codec, Levels};
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::telemetry::{Collector, CollectorSettings};
-use barnabas_wire::api::{
-    ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest,
-};
+use barnabas_wire::api::{GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
 use barnabas_wire::{ApiKey, ErrorCode, Request};
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::broker;
-use crate::support::{Broker, LocalClient};
+use crate::support::{Broker, LocalClient, records, requests};
 
-/// Resource type of client metrics subscriptions.
-const CLIENT_METRICS: i8 = 16;
 /// A `MetricsData` with one empty resource.
 const METRICS: &[u8] = &[0x0a, 0];
 
@@ -36,11 +33,7 @@ impl Client {
 
     /// Sends ApiVersions as librdkafka. Returns whether the broker advertises PushTelemetry.
     async fn is_offered_telemetry(&self) -> bool {
-        let request = ApiVersionsRequest {
-            client_software_name: "librdkafka".to_owned(),
-            client_software_version: "2.12.0".to_owned(),
-            ..ApiVersionsRequest::default()
-        };
+        let request = requests::api_versions("librdkafka", "2.12.0");
         let apis = self.call(&request).await.api_keys;
         apis.iter().any(|api| api.api_key == ApiKey::PushTelemetry as i16)
     }
@@ -64,14 +57,8 @@ impl Client {
 
 /// A subscription for librdkafka.
 fn subscription() -> Vec<MetadataRecord> {
-    let config = |name: &str, value: &str| {
-        MetadataRecord::from(ConfigRecord {
-            resource_type: CLIENT_METRICS,
-            resource_name: "producers".to_owned(),
-            name: name.to_owned(),
-            value: Some(value.to_owned()),
-        })
-    };
+    let config =
+        |name, value| records::config(ConfigResource::client_metrics("producers"), name, value);
     vec![
         config("metrics", "org.apache.kafka.producer."),
         config("match", "client_software_name=librdkafka"),

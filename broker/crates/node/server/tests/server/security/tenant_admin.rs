@@ -9,11 +9,11 @@ use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+    AlterConfigsResource, IncrementalAlterConfigsRequest,
 };
 
 use super::broker;
-use crate::support::{Broker, deny_by_default, records};
+use crate::support::{Broker, deny_by_default, records, requests};
 
 const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 
@@ -103,11 +103,9 @@ async fn unlisted_throttles_need_cluster_acl() {
     let topic_prefixes = vec!["shop.".to_owned()];
     let shop = Tenant { name: "shop".into(), topic_prefixes, policy, ..Tenant::default() };
     broker.commit(&[shop.record()]).await;
-    let name = "leader.replication.throttled.replicas".to_owned();
-    let configs = vec![AlterableConfig { name, config_operation: 0, value: Some("*".to_owned()) }];
-    let resources =
-        vec![AlterConfigsResource { resource_type: 2, resource_name: "shop.a".into(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: true };
+    let name = "leader.replication.throttled.replicas";
+    let mut request = requests::set_config(requests::TOPIC_RESOURCE, "shop.a", name, "*");
+    request.validate_only = true;
     for (id, kind, is_denied) in [(1, ResourceType::Topic, true), (2, ResourceType::Cluster, false)]
     {
         broker.commit(&[records::grant(id, Operation::AlterConfigs, kind, "*").into()]).await;

@@ -10,21 +10,8 @@ use barnabas_security::sasl::Mechanism;
 use barnabas_server::config::{BrokerConfig, Settings};
 
 use super::broker;
+use super::sasl::CONFIG;
 use crate::support::deny_by_default;
-
-const CONFIG: &str = r#"
-process.roles=broker,controller
-node.id=1
-listeners=CLIENTS://:9092,CONTROLLER://localhost:9093
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
-controller.quorum.voters=1@localhost:9093
-sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
-sasl.mechanism.inter.broker.protocol=PLAIN
-listener.name.clients.plain.sasl.jaas.config=\
-  org.apache.kafka.common.security.plain.PlainLoginModule required \
-  username="node" password="n" user_node="n" user_alice="pencil";
-"#;
 
 #[tokio::test]
 async fn connection_counts_for_tenant_once_authenticated() {

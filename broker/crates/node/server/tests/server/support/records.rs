@@ -1,14 +1,15 @@
 //! Metadata records for test setup.
 
+use barnabas_metadata::Image;
+use barnabas_metadata::image::{ConfigResource, Delta, ImageChanges, Provenance};
 use barnabas_metadata::record::{
-    AccessControlEntryRecord, BrokerEndpoint, BrokerFeature, ConfigRecord, MetadataRecord,
-    PartitionRecord, RegisterBrokerRecord, TopicRecord,
+    AccessControlEntryRecord, BrokerEndpoint, BrokerFeature, ClientQuotaRecord, ConfigRecord,
+    EntityData, MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
+    TopicRecord,
 };
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::Uuid;
 
-/// The topic resource type.
-const TOPIC: i8 = 2;
 const LITERAL: i8 = 3;
 const ALLOW: i8 = 3;
 
@@ -69,14 +70,27 @@ pub(crate) fn configs(
     topic: &str,
     configs: &[(&str, &str)],
 ) -> impl Iterator<Item = MetadataRecord> {
-    configs.iter().map(move |(name, value)| {
-        MetadataRecord::Config(ConfigRecord {
-            resource_type: TOPIC,
-            resource_name: topic.into(),
-            name: (*name).into(),
-            value: Some((*value).into()),
-        })
+    configs.iter().map(move |(name, value)| config(ConfigResource::topic(topic), name, value))
+}
+
+pub(crate) fn config(resource: ConfigResource, name: &str, value: &str) -> MetadataRecord {
+    MetadataRecord::Config(ConfigRecord {
+        resource_type: resource.resource_type.value(),
+        resource_name: resource.name,
+        name: name.into(),
+        value: Some(value.into()),
     })
+}
+
+pub(crate) fn leader(topic_id: Uuid, partition_id: i32, leader: i32) -> PartitionChangeRecord {
+    PartitionChangeRecord { partition_id, topic_id, leader, ..PartitionChangeRecord::default() }
+}
+
+/// Sets the default quota of an entity type. `None` removes it.
+pub(crate) fn default_quota(entity_type: &str, key: &str, limit: Option<f64>) -> MetadataRecord {
+    let entity = vec![EntityData { entity_type: entity_type.into(), entity_name: None }];
+    let (value, remove) = (limit.unwrap_or_default(), limit.is_none());
+    ClientQuotaRecord { entity, key: key.into(), value, remove }.into()
 }
 
 /// An ACL that allows all users an operation on a resource. `id` must be unique.
@@ -96,4 +110,22 @@ pub(crate) fn grant(
         operation: operation.code().cast_signed(),
         permission_type: ALLOW,
     }
+}
+
+/// Restricts an ACL to a principal and a host.
+pub(crate) fn only_for(
+    principal: &str,
+    host: &str,
+    acl: AccessControlEntryRecord,
+) -> MetadataRecord {
+    AccessControlEntryRecord { principal: principal.into(), host: host.into(), ..acl }.into()
+}
+
+/// Applies records to an image, without publishing the result.
+pub(crate) fn replay(image: &Image, records: &[MetadataRecord]) -> (Image, ImageChanges) {
+    let mut delta = Delta::new(image);
+    for record in records {
+        delta.replay(record).expect("record should replay");
+    }
+    delta.finish(Provenance::default())
 }

@@ -11,14 +11,11 @@ use barnabas_server::Node;
 use barnabas_server::lifecycle::{self, Lifecycle, LifecycleOptions, Registration};
 use barnabas_server::node::NodeParts;
 use barnabas_wire::api::broker_registration::Listener;
-use barnabas_wire::api::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
-};
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::task::JoinSet;
 
-use super::{Builder, TIMEOUT, broker, parts};
+use super::{Builder, TIMEOUT, broker, parts, poll, requests};
 
 /// Longer than any test, so that no test depends on periodic heartbeats and no session expires.
 const NEVER: Duration = Duration::from_secs(24 * 3600);
@@ -67,18 +64,7 @@ impl StandaloneBroker {
         num_partitions: i32,
         configs: &[(&str, &str)],
     ) -> ErrorCode {
-        let config = |&(name, value): &(&str, &str)| CreatableTopicConfig {
-            name: name.into(),
-            value: Some(value.into()),
-        };
-        let topics = vec![CreatableTopic {
-            name: name.into(),
-            num_partitions,
-            replication_factor: 1,
-            configs: configs.iter().map(config).collect(),
-            ..CreatableTopic::default()
-        }];
-        let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
+        let request = requests::create_topics([requests::topic(name, num_partitions, 1, configs)]);
         self.node.cluster.controller.call(request).await.unwrap().topics[0].error_code
     }
 
@@ -90,12 +76,8 @@ impl StandaloneBroker {
 
     /// Waits until the metadata image satisfies the condition.
     pub(crate) async fn until(&self, condition: impl Fn(&Image) -> bool) {
-        let waited = async {
-            while !condition(&self.node.cluster.image.load()) {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        };
-        tokio::time::timeout(TIMEOUT, waited).await.unwrap();
+        let holds = async || condition(&self.node.cluster.image.load()).then_some(());
+        poll(TIMEOUT, "the metadata", holds).await;
     }
 
     /// Shuts down gracefully.

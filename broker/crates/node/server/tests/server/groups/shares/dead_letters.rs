@@ -1,20 +1,15 @@
 //! Dead-letter queues (KIP-1191).
 
 use barnabas_metadata::config::DEAD_LETTER_TOPIC;
-use barnabas_metadata::image::ConfigResource;
 use barnabas_partitions::{PartitionKey, ReadKind, ReadParams};
 use barnabas_records::Batches;
 use barnabas_server::access::{Operation, ResourceType};
-use barnabas_wire::api::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
-};
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use barnabas_wire::api::delete_records::DeleteRecordsRequest;
 
 use super::*;
-use crate::support::Offloader;
+use crate::support::{Offloader, poll};
 
+const GROUP_RESOURCE: i8 = 32;
 const REJECT: i8 = 3;
 const DLQ: &str = "dlq.t";
 const DLQ_ID: Uuid = Uuid([21; 16]);
@@ -46,17 +41,7 @@ async fn prepare(broker: Broker, feature_level: i16) -> Broker {
 }
 
 async fn set(broker: &Broker, resource: ConfigResource, name: &str, value: &str) {
-    let record = ConfigRecord {
-        resource_type: resource.resource_type.value(),
-        resource_name: resource.name,
-        name: name.to_owned(),
-        value: Some(value.to_owned()),
-    };
-    broker.commit(&[record.into()]).await;
-}
-
-async fn set_group(broker: &Broker, name: &str, value: &str) {
-    set(broker, ConfigResource::group(GROUP), name, value).await;
+    broker.commit(&[records::config(resource, name, value)]).await;
 }
 
 async fn set_topic(broker: &Broker, name: &str, value: &str) {
@@ -77,13 +62,7 @@ fn counter(broker: &Broker, name: &str) -> u64 {
 }
 
 async fn until(what: &str, holds: impl Fn() -> bool) {
-    for _ in 0..3_000 {
-        if holds() {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("timed out waiting for {what}");
+    poll(Duration::from_secs(30), what, async || holds().then_some(())).await;
 }
 
 async fn await_failure(broker: &Broker) {
@@ -152,14 +131,7 @@ async fn pending_letters_survive_restart_and_deletion_of_source() {
     reject(&broker).await;
     await_failure(&broker).await;
     let broker = broker.crash_and_restart().await;
-    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: 1 }];
-    let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions }];
-    broker
-        .call(
-            newest::<DeleteRecordsRequest>(),
-            &DeleteRecordsRequest { topics, timeout_ms: 10_000 },
-        )
-        .await;
+    broker.call(newest::<DeleteRecordsRequest>(), &requests::delete_records(TOPIC, 1)).await;
     assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(2, 2, 2)]);
     set_topic(&broker, ENABLE, "true").await;
     assert_eq!(dead_letters(&broker, 2).await, [rejected(0, ""), rejected(1, " value")]);
@@ -269,13 +241,7 @@ async fn choosing_topic_requires_write_acl_and_legal_name() {
     for (topic, expected) in
         [(DLQ, allowed), (TOPIC, allowed), (DLQ, denied), illegal, ("", allowed)]
     {
-        let (name, value) = (DEAD_LETTER_TOPIC.to_owned(), Some(topic.to_owned()));
-        let resources = vec![AlterConfigsResource {
-            resource_type: GROUPS,
-            resource_name: GROUP.to_owned(),
-            configs: vec![AlterableConfig { name, config_operation: 0, value }],
-        }];
-        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let request = requests::set_config(GROUP_RESOURCE, GROUP, DEAD_LETTER_TOPIC, topic);
         assert_eq!(broker.call(1, &request).await.responses[0].error_code, expected, "{topic}");
     }
 }
