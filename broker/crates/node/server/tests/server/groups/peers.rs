@@ -52,6 +52,10 @@ impl Requests {
 }
 
 impl Received {
+    pub(super) fn api_key(&self) -> ApiKey {
+        self.open().0.api_key
+    }
+
     pub(super) fn request<R: Request>(&self) -> R {
         let (header, mut body) = self.open();
         assert_eq!(header.api_key, R::KEY);
@@ -64,6 +68,11 @@ impl Received {
         let _ = self.response.send(frame.expect("message should encode"));
     }
 
+    pub(super) fn serve<R: Request>(self, handler: impl FnOnce(R) -> R::Response) {
+        let response = handler(self.request());
+        self.respond(&response);
+    }
+
     fn open(&self) -> (RequestHeader, Decoder) {
         let mut decoder = Decoder::new(self.frame.clone());
         (RequestHeader::decode(&mut decoder).expect("header should decode"), decoder)
@@ -72,36 +81,47 @@ impl Received {
 
 impl Dialer for Peers {
     fn dial(&self, _: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let (near, far) = tokio::io::duplex(1 << 16);
         let to = if port == THIRD_PORT { THIRD_NODE } else { OTHER_NODE };
-        tokio::spawn(serve(far, to, self.0.clone()));
-        Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
+        let served =
+            &[ApiKey::AddPartitionsToTxn, ApiKey::WriteTxnMarkers, ApiKey::ListTransactions];
+        let test = self.0.clone();
+        connect(to, served, move |received| drop(test.send(received)))
     }
 }
 
+/// Connects to a mock of the broker `to`, which passes requests for `served` to `handle`.
+pub(super) fn connect(
+    to: i32,
+    served: &'static [ApiKey],
+    handle: impl Fn(Received) + Send + 'static,
+) -> BoxFuture<'static, io::Result<Box<dyn PeerStream>>> {
+    let (near, far) = tokio::io::duplex(1 << 16);
+    tokio::spawn(serve(far, to, served, handle));
+    Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
+}
+
 /// Serves one request at a time, so that responses are in order.
-async fn serve(mut client: DuplexStream, to: i32, test: mpsc::UnboundedSender<Received>) {
+async fn serve(mut client: DuplexStream, to: i32, served: &[ApiKey], handle: impl Fn(Received)) {
     while let Ok(size) = client.read_i32().await {
         let mut frame = vec![0; usize::try_from(size).expect("length should be non-negative")];
         client.read_exact(&mut frame).await.expect("request should be readable");
         let (response, responded) = oneshot::channel();
         let received = Received { to, frame: frame.into(), response };
-        if received.open().0.api_key == ApiKey::ApiVersions {
-            received.respond(&versions());
+        if received.api_key() == ApiKey::ApiVersions {
+            received.respond(&versions(served));
         } else {
-            let _ = test.send(received);
+            handle(received);
         }
         let Ok(response) = responded.await else { return };
         let _ = client.write_all(&response.bytes).await;
     }
 }
 
-fn versions() -> ApiVersionsResponse {
-    let served = [ApiKey::AddPartitionsToTxn, ApiKey::WriteTxnMarkers, ApiKey::ListTransactions];
-    let api_keys = served.map(|key| ApiVersion {
+fn versions(served: &[ApiKey]) -> ApiVersionsResponse {
+    let api_keys = served.iter().map(|&key| ApiVersion {
         api_key: key as i16,
         min_version: key.versions().min,
         max_version: key.versions().max,
     });
-    ApiVersionsResponse { api_keys: api_keys.into(), ..ApiVersionsResponse::default() }
+    ApiVersionsResponse { api_keys: api_keys.collect(), ..ApiVersionsResponse::default() }
 }

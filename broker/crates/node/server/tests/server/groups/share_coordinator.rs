@@ -5,22 +5,27 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use barnabas_runtime::network::{Dialer, PeerStream};
-use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::{
-    ApiVersionsResponse, DeleteShareGroupStateRequest, DeleteShareGroupStateResponse,
-    InitializeShareGroupStateRequest, InitializeShareGroupStateResponse, ListOffsetsRequest,
-    ListOffsetsResponse, ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
+    DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
+    InitializeShareGroupStateResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
     delete_share_group_state, initialize_share_group_state, list_offsets,
     read_share_group_state_summary,
 };
-use barnabas_wire::{
-    ApiKey, Decoder, ErrorCode, Frame, Message, Request, RequestHeader, Uuid, encode_response,
-};
+use barnabas_wire::{ApiKey, ErrorCode, Uuid};
 use futures::future::BoxFuture;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
+
+use super::broker::OTHER_NODE;
+use super::peers::{self, Received};
 
 /// The end offset of every partition.
 pub(super) const END: i64 = 10;
+const SERVED: [ApiKey; 4] = [
+    ApiKey::InitializeShareGroupState,
+    ApiKey::DeleteShareGroupState,
+    ApiKey::ReadShareGroupStateSummary,
+    ApiKey::ListOffsets,
+];
 
 /// The start offset of each initialized partition, or -1 if the leader is to choose it.
 type States = Arc<Mutex<BTreeMap<(Uuid, i32), i64>>>;
@@ -33,62 +38,20 @@ pub(super) struct ShareCoordinator {
 
 impl Dialer for ShareCoordinator {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let (near, far) = tokio::io::duplex(1 << 16);
-        tokio::spawn(serve(far, Arc::clone(&self.states)));
-        Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
+        let states = Arc::clone(&self.states);
+        peers::connect(OTHER_NODE, &SERVED, move |received| handle(received, &states))
     }
 }
 
-async fn serve(mut client: DuplexStream, states: States) {
-    while let Ok(size) = client.read_i32().await {
-        let mut frame = vec![0; usize::try_from(size).expect("length should be non-negative")];
-        client.read_exact(&mut frame).await.expect("request should be readable");
-        let mut decoder = Decoder::new(frame.into());
-        let header = RequestHeader::decode(&mut decoder).expect("header should decode");
-        let response = handle(&header, &mut decoder, &states);
-        client.write_all(&response.bytes).await.expect("connection should be open");
-    }
-}
-
-fn handle(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame {
+fn handle(received: Received, states: &States) {
     let mut states = states.lock().expect("lock should not be poisoned");
-    match header.api_key {
-        ApiKey::ApiVersions => respond(header, &versions()),
-        ApiKey::InitializeShareGroupState => {
-            respond(header, &initialize(read(header, body), &mut states))
-        }
-        ApiKey::DeleteShareGroupState => respond(header, &delete(read(header, body), &mut states)),
-        ApiKey::ReadShareGroupStateSummary => {
-            respond(header, &summary(read(header, body), &states))
-        }
-        ApiKey::ListOffsets => respond(header, &ends(read(header, body))),
+    match received.api_key() {
+        ApiKey::InitializeShareGroupState => received.serve(|it| initialize(it, &mut states)),
+        ApiKey::DeleteShareGroupState => received.serve(|it| delete(it, &mut states)),
+        ApiKey::ReadShareGroupStateSummary => received.serve(|it| summary(it, &states)),
+        ApiKey::ListOffsets => received.serve(ends),
         other => panic!("unexpected request {other}"),
     }
-}
-
-fn read<R: Request>(header: &RequestHeader, body: &mut Decoder) -> R {
-    R::decode(body, header.api_version).expect("request should be readable")
-}
-
-fn respond(header: &RequestHeader, response: &impl Message) -> Frame {
-    let RequestHeader { api_key, api_version, correlation_id, .. } = header;
-    encode_response(*api_key, *api_version, *correlation_id, response)
-        .expect("message should encode")
-}
-
-fn versions() -> ApiVersionsResponse {
-    let served = [
-        ApiKey::InitializeShareGroupState,
-        ApiKey::DeleteShareGroupState,
-        ApiKey::ReadShareGroupStateSummary,
-        ApiKey::ListOffsets,
-    ];
-    let api_keys = served.map(|key| ApiVersion {
-        api_key: key as i16,
-        min_version: key.versions().min,
-        max_version: key.versions().max,
-    });
-    ApiVersionsResponse { api_keys: api_keys.into(), ..ApiVersionsResponse::default() }
 }
 
 fn initialize(
