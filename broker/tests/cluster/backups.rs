@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 
 use barnabas_backup::{
     BackupKey, Catalog, GenerationSummary, TopicBackup, catalog_key, unseal_files,
@@ -15,7 +14,8 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::TIMEOUT;
-use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::nodes::{TestCluster, eventually};
+use crate::support::process::{CLUSTER, broker};
 use crate::tiered_replicas::{offset, produce};
 
 const KEY: [u8; 32] = [b'k'; 32];
@@ -122,8 +122,7 @@ fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
     let (key, id) = (topic.partitions[0].segments[0].log_key(), Uuid([7; 16]).to_string());
     let unknown = bucket.path(&format!("{CLUSTER}/data/{id}/0/{0:020}-g1-{0:016x}.log", 0));
     let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
-    let mut purge = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
-    purge.args(["purge-topic", &url, "--topic-id", &id]);
+    let mut purge = broker(&["purge-topic", &url, "--topic-id", &id]);
     assert!(!purge.output().unwrap().status.success(), "the topic has no objects yet");
     fs::create_dir_all(unknown.parent().unwrap()).unwrap();
     fs::write(&unknown, "").unwrap();
@@ -155,8 +154,8 @@ fn purge_of_unreadable_backup_resumes_sweeper() {
     let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
     for dry_run in [Some("--dry-run"), None] {
         assert!(bucket.catalog().generations.contains(&damaged));
-        let mut purge = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
-        purge.args(["purge-unreadable-backups", &url]).args(dry_run);
+        let mut purge = broker(&["purge-unreadable-backups", &url]);
+        purge.args(dry_run);
         assert!(purge.output().unwrap().status.success());
     }
     eventually(TIMEOUT, || !bucket.path(&damaged.topics.key).exists());

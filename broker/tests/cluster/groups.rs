@@ -13,13 +13,12 @@ use barnabas_wire::api::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 
+use crate::TIMEOUT;
 use crate::client::Client;
 use crate::nodes::{TestCluster, eventually};
 
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
-/// Generous enough for a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of commits before the coordinator is killed.
 const COMMITS: i64 = 30;
 

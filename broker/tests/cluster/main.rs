@@ -11,12 +11,12 @@ mod membership;
 mod metadata;
 mod new_leader;
 mod nodes;
-#[path = "../support/ports.rs"]
-mod ports;
 mod quotas;
 mod rest_proxy;
 mod restore;
 mod schema_registry;
+#[path = "../support/mod.rs"]
+mod support;
 mod tenant_usage;
 mod tiered_replicas;
 mod tiered_storage;
@@ -31,9 +31,8 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_quorum::ResponsePartitionData;
 
 use nodes::TestCluster;
+use support::TIMEOUT;
 
-/// Generous enough for a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(30);
 /// Makes sessions outlast [`TIMEOUT`], so that a test fails if it depends on session expiry.
 const LONG_SESSIONS: &str = "broker.session.timeout.ms=120000\n";
 

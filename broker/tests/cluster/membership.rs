@@ -5,7 +5,8 @@ use barnabas_wire::api::{ApiVersionsRequest, DescribeClusterRequest, UnregisterC
 
 use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::nodes::{TestCluster, eventually};
+use crate::support::process::CLUSTER;
 
 fn controller(nodes: &TestCluster, id: i32) -> Client {
     Client::connect(nodes.controller_port(id)).expect("controller should listen")

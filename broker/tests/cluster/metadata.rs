@@ -9,7 +9,8 @@ use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 
 use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::nodes::{TestCluster, eventually};
+use crate::support::process::CLUSTER;
 
 fn delete(client: &mut Client, topic: &str) -> ErrorCode {
     let state = DeleteTopicState { name: Some(topic.to_owned()), ..DeleteTopicState::default() };

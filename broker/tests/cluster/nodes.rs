@@ -2,16 +2,15 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::client::Client;
-use crate::ports::reserved_address;
+use crate::support::ports::reserved_address;
+use crate::support::process::{CLUSTER, Process, broker};
 
-pub(crate) const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 /// Ids of the metadata directories, by node.
 const DIRECTORIES: [&str; 3] =
     ["J8aAPcfLQt2bqs1JT_rMgQ", "K8aAPcfLQt2bqs1JT_rMgQ", "L8aAPcfLQt2bqs1JT_rMgQ"];
@@ -27,7 +26,7 @@ pub(crate) struct TestCluster {
     voters: String,
     /// The user that [`Self::client`] authenticates as, if any.
     user: Option<&'static str>,
-    children: [Option<Child>; 3],
+    children: [Option<Process>; 3],
 }
 
 impl TestCluster {
@@ -120,8 +119,7 @@ impl TestCluster {
 
     /// Formats a node with a feature level, given as `NAME=LEVEL`.
     pub(crate) fn format(&self, id: i32, feature: &str) {
-        let output = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
-            .args(["format", "--cluster-id", self.cluster_id, "--feature", feature])
+        let output = broker(&["format", "--cluster-id", self.cluster_id, "--feature", feature])
             .args(["--initial-controllers", &self.voters, "--config"])
             .arg(self.dir.path().join(format!("{id}.properties")))
             .output()
@@ -162,17 +160,10 @@ impl TestCluster {
 
     fn run_with(&mut self, id: i32, arguments: &[&str]) {
         let config = self.dir.path().join(format!("{id}.properties"));
-        let child = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
-            .args(["run", "--cluster-id", self.cluster_id])
-            .args(arguments)
-            .arg("--config")
-            .arg(config)
-            .env_remove("BARNABAS_LOG")
-            .env_remove("BARNABAS_LOG_FORMAT")
-            .stderr(fs::File::create(self.stderr_path(id)).expect("path should be writable"))
-            .spawn()
-            .expect("broker should start");
-        self.children[index(id)] = Some(child);
+        let log = fs::File::create(self.stderr_path(id)).expect("path should be writable");
+        let mut command = broker(&["run", "--cluster-id", self.cluster_id]);
+        command.args(arguments).arg("--config").arg(config).stderr(log);
+        self.children[index(id)] = Some(Process::spawn(&mut command));
     }
 
     /// Connects to a node.
@@ -202,34 +193,25 @@ impl TestCluster {
     }
 
     pub(crate) fn kill(&mut self, id: i32) {
-        if let Some(mut child) = self.children[index(id)].take() {
-            child.kill().expect("broker should be running");
-            child.wait().expect("broker should exit");
-        }
+        drop(self.children[index(id)].take());
     }
 
     /// Sends SIGTERM and returns the exit code.
     pub(crate) fn terminate(&mut self, id: i32) -> Option<i32> {
-        self.send_sigterm(id);
-        self.wait(id)
+        self.take(id).terminate()
     }
 
     /// Sends SIGTERM to all nodes and returns the exit codes.
     pub(crate) fn terminate_all(&mut self) -> [Option<i32>; 3] {
-        for id in 0..3 {
-            self.send_sigterm(id);
+        let processes = [0, 1, 2].map(|id| self.take(id));
+        for process in &processes {
+            process.send(Signal::TERM);
         }
-        [0, 1, 2].map(|id| self.wait(id))
+        processes.map(|mut process| process.wait())
     }
 
-    fn send_sigterm(&self, id: i32) {
-        let child = self.children[index(id)].as_ref().expect("broker should be running");
-        kill_process(Pid::from_child(child), Signal::TERM).expect("broker should be running");
-    }
-
-    fn wait(&mut self, id: i32) -> Option<i32> {
-        let mut child = self.children[index(id)].take().expect("broker should be running");
-        child.wait().expect("broker should exit").code()
+    fn take(&mut self, id: i32) -> Process {
+        self.children[index(id)].take().expect("broker should be running")
     }
 
     /// Deletes the data of a stopped node.

@@ -5,7 +5,6 @@ mod formats;
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::api::alter_user_scram_credentials::ScramCredentialUpsertion;
@@ -23,9 +22,10 @@ use crate::TIMEOUT;
 use crate::acls::grant;
 use crate::client::Client;
 use crate::groups::committed;
-use crate::nodes::{CLUSTER, TestCluster, eventually};
-use crate::ports::reserved_address;
+use crate::nodes::{TestCluster, eventually};
 use crate::schema_registry::http;
+use crate::support::ports::reserved_address;
+use crate::support::process::{CLUSTER, broker};
 use crate::tiered_replicas::{delete_records, offset};
 
 const EARLIEST_LOCAL: i64 = -4;
@@ -223,8 +223,7 @@ fn reports_missing_restore_key_and_claimed_prefix() {
     Fixture::start(dir.path(), CLUSTER, "").await_backup();
     let source = dir.path().join(CLUSTER);
     let empty = tempfile::tempdir().unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
-        .arg("check-bucket")
+    let output = broker(&["check-bucket"])
         .arg(format!("--override=barnabas.bucket.url=file://{}", empty.path().display()))
         .arg(format!("--override=barnabas.restore.url=file://{}", source.display()))
         .output()

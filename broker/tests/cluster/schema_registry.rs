@@ -1,8 +1,5 @@
 //! The Schema Registry's topic: creation, another registry's records, and takeover.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
@@ -22,7 +19,8 @@ use crate::TIMEOUT;
 use crate::acls::{grant, settings_with_users};
 use crate::client::Client;
 use crate::nodes::{TestCluster, eventually};
-use crate::ports::reserved_address;
+use crate::support::http;
+use crate::support::ports::reserved_address;
 use crate::tls::write_certificates;
 use crate::validation::fixture::request;
 
@@ -146,17 +144,8 @@ fn register(port: u16, subject: &str, primitive: &str) -> Value {
 
 /// Sends a request as the super user, and returns the body of any response.
 pub(crate) fn http(port: u16, target: &str, body: &str) -> Option<Value> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-    let text = format!(
-        "{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Basic {}\r\n\
-         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-        BASE64_STANDARD.encode("node:node"),
-        body.len()
-    );
-    stream.write_all(text.as_bytes()).ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
+    let login = format!("Authorization: Basic {}\r\n", BASE64_STANDARD.encode("node:node"));
+    let response = http::send(([127, 0, 0, 1], port).into(), target, &login, body).ok()?;
     response.split_once("\r\n\r\n")?.1.parse().ok()
 }
 

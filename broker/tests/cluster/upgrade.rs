@@ -10,7 +10,8 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::nodes::{TestCluster, eventually};
+use crate::support::process::CLUSTER;
 
 const KRAFT_VERSION: &str = "kraft.version";
 const UPGRADE: i8 = 1;

@@ -5,11 +5,12 @@
 
 mod page;
 mod releases;
+#[path = "../support/mod.rs"]
+mod support;
 
-use std::io::{BufRead, BufReader, Lines, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
@@ -26,12 +27,13 @@ use barnabas_wire::api::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGro
 use barnabas_wire::api::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 use bytes::Bytes;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
+
+use support::TIMEOUT;
+use support::process::{Process, broker};
 
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
-/// Generous enough for a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The latest version of a request that the broker accepts.
 fn version<R: Request>() -> i16 {
@@ -68,37 +70,20 @@ impl Connection {
 }
 
 struct Broker {
-    child: Child,
+    process: Process,
     client: Connection,
-    /// Kept open, because the broker continues to write to it.
-    stdout: Lines<BufReader<ChildStdout>>,
 }
 
 impl Broker {
     fn start(dir: &Path) -> Self {
-        Self::start_with(dir, &[])
+        Self::start_with(dir, &[], &[])
     }
 
-    fn start_with(dir: &Path, arguments: &[&str]) -> Self {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
-            .args(["dev", "--port", "0", "--dir"])
-            .arg(dir)
-            .args(arguments)
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("broker should start");
-        let mut lines =
-            BufReader::new(child.stdout.take().expect("output should be piped")).lines();
-        let address = lines
-            .find_map(|line| {
-                let line = line.expect("read should succeed");
-                let rest = line.strip_prefix("Barnabas serves Kafka clients on ")?;
-                Some(rest.split(',').next()?.to_owned())
-            })
-            .expect("broker should print its address");
-        let client = TcpStream::connect(address).expect("connect should succeed");
+    fn start_with(dir: &Path, flags: &[&str], overrides: &[&str]) -> Self {
+        let process = Process::dev_as(&mut broker(&[]), dir, flags, overrides);
+        let client = TcpStream::connect(process.kafka()).expect("connect should succeed");
         client.set_read_timeout(Some(TIMEOUT)).expect("read timeout should be set");
-        Self { child, client: Connection(client), stdout: lines }
+        Self { process, client: Connection(client) }
     }
 
     fn call<R: Request>(&self, request: &R) -> R::Response {
@@ -145,25 +130,6 @@ impl Broker {
         };
         let response = self.call_with_retry(&request, |response| response.groups[0].error_code);
         response.groups[0].topics[0].partitions[0].committed_offset
-    }
-
-    /// Sends SIGTERM and returns the exit code.
-    fn terminate(&mut self) -> Option<i32> {
-        self.signal(Signal::TERM);
-        self.child.wait().expect("broker should exit").code()
-    }
-
-    fn signal(&self, signal: Signal) {
-        let pid = Pid::from_child(&self.child);
-        kill_process(pid, signal).expect("broker should be running");
-    }
-}
-
-impl Drop for Broker {
-    fn drop(&mut self) {
-        // The process may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -235,7 +201,7 @@ fn membership_survives_broker_crash() {
     };
     let committed = broker.call(&commit);
     assert_eq!(committed.topics[0].partitions[0].error_code, ErrorCode::NONE);
-    broker.signal(Signal::KILL);
+    broker.process.send(Signal::KILL);
     drop(broker);
 
     let broker = Broker::start(dir.path());
@@ -276,11 +242,11 @@ fn pending_join_does_not_block_shutdown() {
     // This join waits for the first member, which never rejoins.
     broker.client.send(&join_request(&second.member_id));
     await_rebalance(&broker, &joined);
-    broker.signal(Signal::TERM);
+    broker.process.send(Signal::TERM);
     let response = broker.client.receive::<JoinGroupRequest>();
     assert_eq!(response.error_code, ErrorCode::NOT_COORDINATOR);
     let start = Instant::now();
-    assert!(broker.child.wait().expect("broker should exit").success());
+    assert_eq!(broker.process.wait(), Some(0));
     assert!(
         start.elapsed() < Duration::from_secs(9),
         "shutdown should not wait for the drain timeout"

@@ -1,18 +1,18 @@
 //! The actions and admin views of the web UI, through its HTTP API.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::SocketAddr;
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::leave_group::{LeaveGroupRequest, MemberIdentity};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{Broker, GROUP, TIMEOUT, TOPIC};
+use super::{Broker, GROUP, TOPIC};
+use crate::support::http;
 
 struct Page {
     broker: Broker,
-    address: String,
+    address: SocketAddr,
     _dir: TempDir,
 }
 
@@ -21,30 +21,17 @@ impl Page {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("temp dir should be created");
         let actions = "--page-actions=produce,resend,reset-offsets,create-topic";
-        let mut broker = Broker::start_with(dir.path(), &["--page-port=0", actions]);
-        let address = broker.stdout.find_map(|line| {
-            let line = line.expect("read should succeed");
-            assert!(!line.starts_with("Failed"), "{line}");
-            let rest = line.strip_prefix("Topics, records and groups: http://")?;
-            Some(rest.trim_end_matches('/').to_owned())
-        });
-        let page = Self { broker, address: address.expect("page should start"), _dir: dir };
+        let broker = Broker::start_with(dir.path(), &["--page-port=0", actions], &[]);
+        let address = broker.process.page().expect("page should start");
+        let page = Self { broker, address, _dir: dir };
         let topic = json!({"name": TOPIC, "partitions": 2, "configs": {"retention.ms": "-1"}});
         page.act("create-topic", &topic);
         page
     }
 
     fn request(&self, line: &str, body: &str, status: u16) -> String {
-        let mut stream = TcpStream::connect(&self.address).expect("connect should succeed");
-        stream.set_read_timeout(Some(TIMEOUT)).expect("read timeout should be set");
-        let request = format!(
-            "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nx-barnabas-ui: 1\r\n\
-             Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        stream.write_all(request.as_bytes()).expect("request should be sent");
-        let mut response = String::new();
-        stream.read_to_string(&mut response).expect("response should arrive");
+        let response = http::send(self.address, line, "x-barnabas-ui: 1\r\n", body);
+        let response = response.expect("response should arrive");
         assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{line} {body}: {response}");
         response.split_once("\r\n\r\n").expect("response should have a body").1.to_owned()
     }

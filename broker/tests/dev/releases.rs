@@ -130,9 +130,8 @@ fn reads_data_of_first_release() {
     unpack(FIRST, dir.path());
     // The second start reads what this release wrote.
     for _ in 0..2 {
-        let mut broker =
-            Broker::start_with(&dir.path().join("data"), &["--override", KEEP_OFFSETS]);
+        let mut broker = Broker::start_with(&dir.path().join("data"), &[], &[KEEP_OFFSETS]);
         assert_orders_and_offsets(&broker, TOPIC_ID);
-        assert_eq!(broker.terminate(), Some(0));
+        assert_eq!(broker.process.terminate(), Some(0));
     }
 }

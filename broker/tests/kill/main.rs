@@ -2,19 +2,23 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod broker;
 mod client;
+#[path = "../support/mod.rs"]
+mod support;
 
 use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use barnabas_records::ProducerFields;
 use barnabas_wire::ErrorCode;
+use rustix::process::Signal;
 
-use broker::Broker;
 use client::Client;
+use support::process::{BINARY, Process};
 
 const TOPIC: &str = "kept";
 const ROUNDS: u64 = 4;
@@ -39,8 +43,8 @@ fn acknowledged_records_and_offsets_survive() {
     let mut acked: Vec<Acked> = Vec::new();
     let mut committed = 0;
     for round in 0..ROUNDS {
-        let broker = Broker::start(dir.path());
-        let mut admin = Client::connect(broker.address);
+        let broker = start(dir.path());
+        let mut admin = Client::connect(broker.kafka());
         if round == 0 {
             admin.create(&[TOPIC.to_owned()], PARTITIONS);
             admin.find_coordinator("readers");
@@ -51,18 +55,30 @@ fn acknowledged_records_and_offsets_survive() {
         }
         // A recreated topic must not inherit any state.
         admin.create(&["fleeting".to_owned()], 1);
-        write_until_killed(broker, round, &mut acked, &mut committed);
+        write_until_killed(&broker, round, &mut acked, &mut committed);
     }
-    let broker = Broker::start(dir.path());
-    check(&mut Client::connect(broker.address), &acked);
-    broker.stop();
-    let broker = Broker::start(dir.path());
-    check(&mut Client::connect(broker.address), &acked);
+    let mut broker = start(dir.path());
+    check(&mut Client::connect(broker.kafka()), &acked);
+    assert_eq!(broker.terminate(), Some(0));
+    let broker = start(dir.path());
+    check(&mut Client::connect(broker.kafka()), &acked);
+}
+
+/// `BARNABAS_BROKER` names another binary, such as a release build to measure.
+fn start(dir: &Path) -> Process {
+    let binary = std::env::var("BARNABAS_BROKER").unwrap_or(BINARY.to_owned());
+    let overrides = [
+        "log.segment.bytes=1048576",
+        "log.flush.offset.checkpoint.interval.ms=200",
+        "log.retention.check.interval.ms=300",
+        "num.partitions=3",
+    ];
+    Process::dev_as(&mut Command::new(binary), dir, &[], &overrides)
 }
 
 /// Kills the broker while producing to every partition and committing offsets.
-fn write_until_killed(broker: Broker, round: u64, acked: &mut Vec<Acked>, committed: &mut i64) {
-    let address = broker.address;
+fn write_until_killed(broker: &Process, round: u64, acked: &mut Vec<Acked>, committed: &mut i64) {
+    let address = broker.kafka();
     let (records, offsets) = &(AtomicU64::new(0), AtomicU64::new(0));
     std::thread::scope(|scope| {
         let produce = |partition| move || produce(address, partition, round, records);
@@ -75,7 +91,7 @@ fn write_until_killed(broker: Broker, round: u64, acked: &mut Vec<Acked>, commit
             std::thread::sleep(Duration::from_millis(1));
         }
         Client::connect(address).delete("fleeting");
-        broker.kill();
+        broker.send(Signal::KILL);
         for producer in producers {
             acked.extend(producer.join().unwrap());
         }
@@ -146,9 +162,9 @@ fn check(client: &mut Client, acked: &[Acked]) {
 #[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
 fn restarts_quickly_with_1000_partitions() {
     let dir = tempfile::tempdir().unwrap();
-    let broker = Broker::start(dir.path());
-    let empty = resident_kib(broker.pid());
-    let mut client = Client::connect(broker.address);
+    let mut broker = start(dir.path());
+    let empty = resident_kib(broker.child.id());
+    let mut client = Client::connect(broker.kafka());
     let names: Vec<String> = (0..100).map(|number| format!("topic-{number}")).collect();
     let begin = Instant::now();
     client.create(&names, 10);
@@ -158,21 +174,23 @@ fn restarts_quickly_with_1000_partitions() {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
-    broker.kill();
-    let broker = Broker::start(dir.path());
-    let mut client = Client::connect(broker.address);
+    broker.stop_with_signal(Signal::KILL);
+    let begin = Instant::now();
+    let broker = start(dir.path());
+    let started_in = begin.elapsed();
+    let mut client = Client::connect(broker.kafka());
     let began = Instant::now();
     for name in &names {
         assert_eq!(client.read_all(name, 3).len(), 1);
     }
-    let full = resident_kib(broker.pid());
+    let full = resident_kib(broker.child.id());
     println!(
         "1000 partitions: created in {created_in:?}, restarted in {:?} (all read {:?} later), \
          {full} KiB resident, {empty} KiB without",
-        broker.started_in,
+        started_in,
         began.elapsed()
     );
-    assert!(broker.started_in < Duration::from_secs(10), "{:?}", broker.started_in);
+    assert!(started_in < Duration::from_secs(10), "{started_in:?}");
     assert!(full < empty + 100_000, "{full} KiB after {empty} KiB");
 }
 

@@ -8,7 +8,7 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::DevBroker;
+use crate::support::process::Process;
 
 const ANY: i8 = 1;
 const TOPIC: i8 = 2;
@@ -88,7 +88,7 @@ impl Client {
 fn enforces_acls_from_creation_to_deletion() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let mut dev = DevBroker::start_with(&data, &SETTINGS);
+    let mut dev = Process::dev_with(&data, &SETTINGS);
     let mut client = Client::new(&dev);
     let (unknown, denied) =
         (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
@@ -103,7 +103,7 @@ fn enforces_acls_from_creation_to_deletion() {
     assert_eq!(client.metadata_error("t"), denied);
     assert_eq!(dev.terminate(), Some(0));
 
-    let mut dev = DevBroker::start_with(&data, &SETTINGS);
+    let mut dev = Process::dev_with(&data, &SETTINGS);
     let mut client = Client::new(&dev);
     assert_eq!(client.metadata_error("t"), denied);
     assert_eq!(client.revoke("User:app"), 1);
@@ -115,8 +115,7 @@ fn enforces_acls_from_creation_to_deletion() {
 fn audits_denials_and_changes() {
     let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("path should be writable");
-    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &SETTINGS, file.into());
+    let mut dev = Process::dev_logging(&dir.path().join("data"), &SETTINGS, &log);
     let mut client = Client::new(&dev);
     assert_eq!(client.grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(client.metadata_error("t"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
@@ -133,13 +132,12 @@ fn audits_denials_and_changes() {
 fn warns_about_unenforced_acls_at_startup() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let mut dev = DevBroker::start_with(&data, &SETTINGS);
+    let mut dev = Process::dev_with(&data, &SETTINGS);
     assert_eq!(Client::new(&dev).grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(dev.terminate(), Some(0));
 
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("path should be writable");
-    let mut dev = DevBroker::start_logging(&data, &[], file.into());
+    let mut dev = Process::dev_logging(&data, &[], &log);
     let logged = std::fs::read_to_string(log).expect("log should be readable");
     assert!(logged.contains("1 ACLs in the metadata are kept, but not enforced"), "{logged}");
     assert_eq!(dev.terminate(), Some(0));

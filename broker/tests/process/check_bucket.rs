@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::dev::DevBroker;
-use crate::{CLUSTER, expect_failure, output};
+use crate::support::process::{CLUSTER, Process};
+use crate::{expect_failure, output};
 
 #[test]
 fn accepts_only_supported_feature_levels() {
@@ -30,7 +30,7 @@ fn accepts_an_unclaimed_prefix_without_claiming_it() {
 #[test]
 fn rejects_the_prefix_that_dev_claimed() {
     let dir = TempDir::new().expect("temp dir should be created");
-    let _dev = DevBroker::start(&dir.path().join("data"));
+    let _dev = Process::dev(&dir.path().join("data"));
     let bucket = dir.path().join("data/__cluster_metadata-0/bucket");
     let deadline = Instant::now() + Duration::from_secs(60);
     while !bucket.join("cluster.json").exists() {

@@ -15,7 +15,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 use tempfile::TempDir;
 
-use crate::dev::DevBroker;
+use crate::support::process::Process;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -26,8 +26,8 @@ const DELETE: i8 = 1;
 pub(crate) struct Client(TcpStream);
 
 impl Client {
-    pub(crate) fn new(dev: &DevBroker) -> Self {
-        Self(TcpStream::connect(dev.kafka).expect("connect should succeed"))
+    pub(crate) fn new(dev: &Process) -> Self {
+        Self(TcpStream::connect(dev.kafka()).expect("connect should succeed"))
     }
 
     pub(crate) fn call<R: Request>(&mut self, request: &R) -> R::Response {
@@ -107,7 +107,7 @@ impl Client {
 #[test]
 fn alters_validates_and_describes_configs() {
     let dir = TempDir::new().expect("temp dir should be created");
-    let mut dev = DevBroker::start_with(&dir.path().join("data"), &["barnabas.bucket.url="]);
+    let mut dev = Process::dev_with(&dir.path().join("data"), &["barnabas.bucket.url="]);
     let mut client = Client::new(&dev);
     let (code, message) = client.create("t", ("retention.msec", "1"));
     assert_eq!(code, ErrorCode::INVALID_CONFIG);
@@ -142,8 +142,7 @@ fn alters_validates_and_describes_configs() {
 fn warns_about_unsupported_request_by_default() {
     let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("path should be writable");
-    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &[], file.into());
+    let mut dev = Process::dev_logging(&dir.path().join("data"), &[], &log);
     let Client(mut stream) = Client::new(&dev);
     let create_topics_v1 = [0, 0, 0, 10, 0, 19, 0, 1, 0, 0, 0, 7, 0, 0];
     stream.write_all(&create_topics_v1).expect("request should be sent");
@@ -157,8 +156,7 @@ fn warns_about_unsupported_request_by_default() {
 fn alters_log_levels_at_runtime() {
     let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("path should be writable");
-    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &[], file.into());
+    let mut dev = Process::dev_logging(&dir.path().join("data"), &[], &log);
     let mut client = Client::new(&dev);
     let (loggers, net) = ((BROKER_LOGGER, "1"), "barnabas_server::net");
     assert_eq!(client.describe_one(loggers, net).value.as_deref(), Some("WARN"));
@@ -185,16 +183,16 @@ fn alters_log_levels_at_runtime() {
 #[test]
 fn connection_limit_applies_immediately() {
     let dir = TempDir::new().expect("temp dir should be created");
-    let mut dev = DevBroker::start(&dir.path().join("data"));
+    let mut dev = Process::dev(&dir.path().join("data"));
     let mut client = Client::new(&dev);
-    let ip_override = format!("{}:1", dev.kafka.ip());
+    let ip_override = format!("{}:1", dev.kafka().ip());
     let limits = [
         ("max.connections.per.ip", "1"),
         ("max.connections.per.ip.overrides", ip_override.as_str()),
     ];
     for limit in limits {
         assert_eq!(client.alter((BROKER, ""), SET, limit).0, ErrorCode::NONE);
-        let mut rejected = TcpStream::connect(dev.kafka).expect("TCP handshake should succeed");
+        let mut rejected = TcpStream::connect(dev.kafka()).expect("TCP handshake should succeed");
         assert_eq!(rejected.read(&mut [0; 1]).expect("broker should close the connection"), 0);
         assert_eq!(client.alter((BROKER, ""), DELETE, limit).0, ErrorCode::NONE);
     }

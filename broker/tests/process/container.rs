@@ -1,12 +1,11 @@
 //! The `container` command, configured by environment variables.
 
-use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::dev::DevBroker;
-use crate::{CLUSTER, broker, ports};
+use crate::support::ports;
+use crate::support::process::{CLUSTER, Process, broker};
 
 /// ZooKeeper setups as in tutorials for the images of Confluent, wurstmeister and Bitnami, and one
 /// broker of three with ACLs. `$A` and `$B` stand for addresses.
@@ -63,13 +62,7 @@ fn assert_runs_with_cluster_id(cluster: &str, stored: &str) {
 }
 
 fn assert_serves(variables: &[(&str, &str)]) {
-    let child = container(variables).stderr(Stdio::piped()).spawn().expect("broker should start");
-    let mut node =
-        DevBroker { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
-    let stderr = node.child.stderr.take().expect("output should be piped");
-    let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
-    assert!(lines.any(|line| line.contains("serving")), "{variables:?}");
-    assert_eq!(node.terminate(), Some(0));
+    assert_eq!(Process::serving(&mut container(variables)).terminate(), Some(0));
 }
 
 #[test]

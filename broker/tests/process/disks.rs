@@ -12,15 +12,15 @@ use barnabas_wire::api::describe_log_dirs::DescribeLogDirsRequest;
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::DevBroker;
+use crate::support::process::Process;
 
 const TOPIC: &str = "spread";
 
 /// A broker with the metadata log in `a`, and replicas in `a` and `b`.
-fn start(dir: &Path) -> DevBroker {
+fn start(dir: &Path) -> Process {
     let (a, b) = (dir.join("a"), dir.join("b"));
     let dirs = format!("log.dirs={},{}", a.display(), b.display());
-    DevBroker::start_with(&a, &[&dirs])
+    Process::dev_with(&a, &[&dirs])
 }
 
 fn create(client: &mut Client, num_partitions: i32) {
@@ -111,7 +111,7 @@ fn starts_with_unreadable_first_directory() {
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let dirs = format!("log.dirs={},{}", b.display(), a.display());
     let metadata = format!("metadata.log.dir={}", a.display());
-    let start = || DevBroker::start_with(&a, &[&dirs, &metadata]);
+    let start = || Process::dev_with(&a, &[&dirs, &metadata]);
     assert_eq!(start().terminate(), Some(0));
     fs::rename(&b, dir.path().join("aside")).expect("rename should succeed");
     fs::write(&b, "").expect("file should be written");

@@ -5,7 +5,6 @@ mod console;
 use std::fs;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -21,9 +20,10 @@ use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
-use crate::dev::{DevBroker, get};
-use crate::ports::reserved_address;
-use crate::{CLUSTER, expect_failure, output, properties};
+use crate::support::http;
+use crate::support::ports::reserved_address;
+use crate::support::process::{CLUSTER, PROBES, Process, broker};
+use crate::{expect_failure, output, properties};
 
 const SUBJECT: &str = "/subjects/t-value/versions";
 
@@ -44,15 +44,13 @@ async fn send(dialer: &dyn Dialer, to: SocketAddr, request: &str) -> Option<u16>
 async fn dev_serves_both_apis_but_not_to_web_pages() {
     let dir = TempDir::new().unwrap();
     let [registry, proxy] = [(); 2].map(|()| reserved_address());
-    let flags =
-        format!("--registry --registry-port {} --rest-port {}", registry.port(), proxy.port());
-    let mut command = Command::new("sh");
-    let script = format!("exec \"$0\" \"$@\" {flags}");
-    command.args(["-c", &script, env!("CARGO_BIN_EXE_barnabas-broker")]);
-    let mut dev = DevBroker::start_as(command, dir.path(), &[], Stdio::inherit());
+    let [registry_port, rest_port] = [registry, proxy].map(|it| it.port().to_string());
+    let flags = ["--registry", "--registry-port", &registry_port, "--rest-port", &rest_port];
+    let mut dev =
+        Process::dev_as(&mut broker(&[]), dir.path(), &[&PROBES[..], &flags].concat(), &[]);
     for (to, path) in [(registry, "/subjects"), (proxy, "/topics")] {
         assert_eq!(status(&TcpDialer, to, path, "Host: localhost").await, Some(200));
-        assert!(get(to, "/openapi.json").contains(&format!("\"{path}\":")));
+        assert!(http::get(to, "/openapi.json").contains(&format!("\"{path}\":")));
         for header in ["Host: page.example", "Origin: http://page.example"] {
             assert_eq!(status(&TcpDialer, to, path, header).await, Some(403), "{header}");
         }
@@ -65,7 +63,7 @@ async fn dev_serves_both_apis_but_not_to_web_pages() {
         );
         assert_eq!(send(&TcpDialer, proxy, &request).await, Some(200), "{path}");
     }
-    assert!(get(proxy, "/topics/t/partitions/0/records?count=1").contains(r#""offset":0"#));
+    assert!(http::get(proxy, "/topics/t/partitions/0/records?count=1").contains(r#""offset":0"#));
     let metrics = dev.get("/metrics");
     for line in [
         r#"barnabas_http_requests_total{api="rest-proxy",method="GET",status="403"} 2"#,
@@ -183,7 +181,7 @@ async fn authenticates_scram_users_and_tokens() {
 }
 
 /// Starts a registry whose clients have no ACLs. The broker logs to the file `log`.
-fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (DevBroker, SocketAddr) {
+fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (Process, SocketAddr) {
     write_certificates(dir).expect("certificates should be written");
     let address = reserved_address();
     let settings = format!(
@@ -196,9 +194,8 @@ fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (DevBroker, Sock
          super.users=User:ANONYMOUS\n{settings}",
         dir.display()
     );
-    let log = fs::File::create(dir.join("log")).expect("path should be writable");
     let overrides: Vec<&str> = settings.lines().collect();
-    (DevBroker::start_logging(&dir.join("data"), &overrides, log.into()), address)
+    (Process::dev_logging(&dir.join("data"), &overrides, &dir.join("log")), address)
 }
 
 /// Writes a CA, and the key and certificate of `CN=app` for both broker and client.

@@ -6,33 +6,24 @@ mod acls;
 mod check_bucket;
 mod configs;
 mod container;
-mod dev;
 mod disks;
 mod http_apis;
 mod metadata;
-#[path = "../support/ports.rs"]
-mod ports;
 mod preflight;
 mod schema_registry;
+#[path = "../support/mod.rs"]
+mod support;
 
-use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use dev::DevBroker;
-
-const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
-
-fn broker(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
-    command.args(arguments).env_remove("BARNABAS_LOG").env_remove("BARNABAS_LOG_FORMAT");
-    command
-}
+use support::process::{BINARY, CLUSTER, PROBES, Process, broker};
+use support::{http, ports};
 
 fn output(arguments: &[&str]) -> Output {
     broker(arguments).output().expect("broker should start")
@@ -63,8 +54,8 @@ fn properties(dir: &Path, extra: &str) -> String {
 fn starts_empty_serves_probes_and_stops_cleanly() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let mut dev = DevBroker::start(&data);
-    TcpStream::connect(dev.kafka).expect("connect should succeed");
+    let mut dev = Process::dev(&data);
+    TcpStream::connect(dev.kafka()).expect("connect should succeed");
     assert!(dev.get("/livez").starts_with("HTTP/1.1 200"));
     assert!(dev.get("/readyz").starts_with("HTTP/1.1 200"));
     let metrics = dev.get("/metrics");
@@ -79,7 +70,7 @@ fn starts_empty_serves_probes_and_stops_cleanly() {
     assert!(!marker.exists());
     assert_eq!(dev.terminate(), Some(0));
     assert!(marker.exists());
-    let mut second_run = DevBroker::start(&data);
+    let mut second_run = Process::dev(&data);
     assert!(!marker.exists());
     assert_eq!(second_run.terminate(), Some(0));
 }
@@ -88,24 +79,24 @@ fn starts_empty_serves_probes_and_stops_cleanly() {
 fn serves_developer_page_unless_secured() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let dev = DevBroker::start(&data);
-    let page = dev.page.expect("broker should print the web UI address");
-    assert!(dev::get(page, "/").contains("<title>Barnabas</title>"));
-    assert!(dev::get(page, "/api/topics").contains("\"topics\":[]"));
-    assert!(dev::get(page, "/api/cluster").contains(&dev.kafka.to_string()));
-    assert!(dev::get(page, "/api/features").contains("\"actions\":[]"));
+    let dev = Process::dev(&data);
+    let page = dev.page().expect("broker should print the web UI address");
+    assert!(http::get(page, "/").contains("<title>Barnabas</title>"));
+    assert!(http::get(page, "/api/topics").contains("\"topics\":[]"));
+    assert!(http::get(page, "/api/cluster").contains(&dev.kafka().to_string()));
+    assert!(http::get(page, "/api/features").contains("\"actions\":[]"));
     drop(dev);
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let authorizer = format!("authorizer.class.name={authorizer}");
-    let secured = DevBroker::start_with(&data, &[&authorizer, "super.users=User:ANONYMOUS"]);
-    assert_eq!(secured.page, None);
+    let secured = Process::dev_with(&data, &[&authorizer, "super.users=User:ANONYMOUS"]);
+    assert_eq!(secured.page(), None);
 }
 
 #[test]
 fn stops_cleanly_while_waiting_for_quorum() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    assert_eq!(DevBroker::start(&data).terminate(), Some(0));
+    assert_eq!(Process::dev(&data).terminate(), Some(0));
     let marker = data.join(".kafka_cleanshutdown");
     let before = std::fs::read(&marker).expect("file should be written");
     // The other voter never responds.
@@ -113,11 +104,9 @@ fn stops_cleanly_while_waiting_for_quorum() {
     let other = silent.local_addr().expect("socket should be bound");
     let voters = format!("controller.quorum.voters=1@127.0.0.1:0,2@{other}");
     let http = ports::reserved_address();
-    let child = broker(&["dev", "--port", "0", "--http", &http.to_string()])
-        .args(["--dir", &data.display().to_string(), "--override", &voters])
-        .spawn()
-        .expect("broker should start");
-    let mut waiting = DevBroker { child, kafka: ([0; 4], 0).into(), http, page: None };
+    let mut command = broker(&["dev", "--port", "0", "--http", &http.to_string()]);
+    let mut waiting =
+        Process::spawn(command.args(["--dir", &data.display().to_string(), "--override", &voters]));
     while TcpStream::connect(http).is_err() {
         let ended = waiting.child.try_wait().expect("process status should be available");
         assert_eq!(ended, None, "broker exited during startup");
@@ -133,20 +122,19 @@ fn stops_cleanly_on_sighup_and_sigquit() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let marker = data.join(".kafka_cleanshutdown");
-    let binary = env!("CARGO_BIN_EXE_barnabas-broker");
     for signal in [Signal::HUP, Signal::QUIT] {
         // The test runner may itself ignore SIGHUP.
         let mut terminal = Command::new("env");
-        terminal.args(["--default-signal=HUP", binary]);
-        let mut dev = DevBroker::start_as(terminal, &data, &[], Stdio::inherit());
+        terminal.args(["--default-signal=HUP", BINARY]);
+        let mut dev = Process::dev_as(&mut terminal, &data, &PROBES, &[]);
         assert!(!marker.exists());
         assert_eq!(dev.stop_with_signal(signal), Some(0), "{signal:?}");
         assert!(marker.exists(), "{signal:?}");
     }
     // Ignore SIGHUP, as `nohup` does.
     let mut nohup = Command::new("sh");
-    nohup.args(["-c", "trap '' HUP; exec \"$0\" \"$@\"", binary]);
-    let mut dev = DevBroker::start_as(nohup, &data, &[], Stdio::inherit());
+    nohup.args(["-c", "trap '' HUP; exec \"$0\" \"$@\"", BINARY]);
+    let mut dev = Process::dev_as(&mut nohup, &data, &PROBES, &[]);
     dev.send(Signal::HUP);
     assert!(dev.get("/readyz").starts_with("HTTP/1.1 200"));
     assert_eq!(dev.terminate(), Some(0));
@@ -219,15 +207,8 @@ fn starts_standalone_dynamic_quorum() {
     assert!(format.status.success(), "{format:?}");
     let snapshot = "data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
     assert!(dir.path().join(snapshot).exists());
-    let child = broker(&["run", "--config", &config, "--log-format", "text"])
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("broker should start");
-    let unknown = ([0; 4], 0).into();
-    let mut node = DevBroker { child, kafka: unknown, http: unknown, page: None };
-    let stderr = node.child.stderr.take().expect("output should be piped");
-    let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
-    assert!(lines.any(|line| line.contains("serving")));
+    let mut node =
+        Process::serving(&mut broker(&["run", "--config", &config, "--log-format", "text"]));
     assert_eq!(node.terminate(), Some(0));
 }
 
@@ -269,7 +250,7 @@ fn reports_port_in_use() {
 fn rejects_locked_log_dir() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let mut dev = DevBroker::start(&data);
+    let mut dev = Process::dev(&data);
     let second = expect_failure(&["dev", "--port", "0", "--dir", &data.display().to_string()]);
     assert!(second.contains("another process uses the log directory"), "{second}");
     assert_eq!(dev.terminate(), Some(0));

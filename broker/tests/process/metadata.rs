@@ -1,14 +1,13 @@
 //! Nodes whose metadata log is corrupt, unwritable or stalled.
 
-use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use barnabas_metadata::record::FeatureLevelRecord;
 use barnabas_metadata_log::write_bootstrap;
@@ -21,9 +20,10 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::DevBroker;
-use crate::ports::reserved_address;
-use crate::{CLUSTER, broker, expect_failure, output, properties};
+use crate::support::http;
+use crate::support::ports::reserved_address;
+use crate::support::process::{BINARY, CLUSTER, PROBES, Process, broker};
+use crate::{expect_failure, output, properties};
 
 const LOG: &str = "__cluster_metadata-0";
 const FIRST_SEGMENT: &str = "00000000000000000000.log";
@@ -36,7 +36,7 @@ fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-fn create(node: &DevBroker, name: &str) {
+fn create(node: &Process, name: &str) {
     let topic = CreatableTopic {
         name: name.to_owned(),
         num_partitions: 1,
@@ -48,7 +48,7 @@ fn create(node: &DevBroker, name: &str) {
     assert_eq!(Client::new(node).call(&request).topics[0].error_code, ErrorCode::NONE);
 }
 
-fn metadata(node: &DevBroker) -> MetadataResponse {
+fn metadata(node: &Process) -> MetadataResponse {
     Client::new(node).call(&MetadataRequest { topics: None, ..MetadataRequest::default() })
 }
 
@@ -67,7 +67,7 @@ fn formatted(dir: &TempDir, node: u8) -> PathBuf {
 }
 
 /// Node 1, the only controller, which others reach at `advertised`. No session expires.
-fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> DevBroker {
+fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> Process {
     let overrides = [
         &format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{listener}"),
         &format!("advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{advertised}"),
@@ -75,11 +75,11 @@ fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> De
         "broker.session.timeout.ms=600000",
         "barnabas.broker.silence.timeout.ms=60000",
     ];
-    DevBroker::start_with(&formatted(dir, 1), &overrides)
+    Process::dev_with(&formatted(dir, 1), &overrides)
 }
 
 /// Node 2, a broker only. Its log is in `child.stderr`.
-fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> DevBroker {
+fn second_broker(mut command: Command, dir: &TempDir, controller: SocketAddr) -> Process {
     let overrides = [
         "process.roles=broker",
         "node.id=2",
@@ -90,10 +90,10 @@ fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> Dev
         "controller.quorum.request.timeout.ms=1000",
         "controller.quorum.fetch.timeout.ms=1000",
     ];
-    DevBroker::start_as(command, &formatted(dir, 2), &overrides, Stdio::piped())
+    Process::dev_as(command.stderr(Stdio::piped()), &formatted(dir, 2), &PROBES, &overrides)
 }
 
-fn log_of(node: &mut DevBroker) -> String {
+fn log_of(node: &mut Process) -> String {
     io::read_to_string(node.child.stderr.take().expect("output should be piped"))
         .expect("log should be readable")
 }
@@ -107,7 +107,7 @@ fn missing_snapshot_prevents_startup() {
         "metadata.log.max.record.bytes.between.snapshots=1",
         "metadata.max.retention.bytes=1",
     ];
-    let mut node = DevBroker::start_with(&data, &short);
+    let mut node = Process::dev_with(&data, &short);
     create(&node, "kept");
     eventually("retention", || !data.join(LOG).join(FIRST_SEGMENT).exists());
     assert_eq!(node.terminate(), Some(0));
@@ -128,7 +128,7 @@ fn corruption_prevents_startup_but_torn_tail_does_not() {
     for signal in [Signal::TERM, Signal::KILL] {
         let dir = TempDir::new().expect("temp dir should be created");
         let data = dir.path().join("data");
-        let mut node = DevBroker::start(&data);
+        let mut node = Process::dev(&data);
         create(&node, "first");
         create(&node, "second");
         node.stop_with_signal(signal);
@@ -147,7 +147,7 @@ fn corruption_prevents_startup_but_torn_tail_does_not() {
         bytes[name] ^= 1;
         bytes.extend_from_within(..40);
         fs::write(&segment, &bytes).expect("path should be writable");
-        assert_eq!(metadata(&DevBroker::start(&data)).topics.len(), 2);
+        assert_eq!(metadata(&Process::dev(&data)).topics.len(), 2);
     }
 }
 
@@ -164,7 +164,7 @@ fn static_voter_reads_bootstrap_snapshot() {
     fs::create_dir(data.join(LOG)).expect("path should be writable");
     let snapshot = data.join(LOG).join("00000000000000000000-0000000000.checkpoint");
     fs::rename(data.join("bootstrap.checkpoint"), snapshot).expect("rename should succeed");
-    assert_eq!(DevBroker::start(&data).terminate(), Some(0));
+    assert_eq!(Process::dev(&data).terminate(), Some(0));
     let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("path should exist");
     assert!(log.windows(5).any(|window| window == b"alice"));
 }
@@ -222,9 +222,7 @@ fn run_formats_with_release_version() {
     let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "");
     let mut run = broker(&["run", "--config", &config, "--cluster-id", CLUSTER]);
-    run.env("BARNABAS_RELEASE_VERSION", "4.3").stderr(Stdio::null());
-    let (child, unknown) = (run.spawn().expect("broker should start"), ([0; 4], 0).into());
-    let node = DevBroker { child, kafka: unknown, http: unknown, page: None };
+    let node = Process::spawn(run.env("BARNABAS_RELEASE_VERSION", "4.3").stderr(Stdio::null()));
     eventually("startup", || dir.path().join("data").join(LOG).join(FIRST_SEGMENT).exists());
     drop(node);
     let levels = ["metadata.version", "share.version"].map(feature_levels(&dir));
@@ -233,7 +231,7 @@ fn run_formats_with_release_version() {
 
 /// Starts a formatted node, and returns its finalized levels by name.
 fn feature_levels(dir: &TempDir) -> impl Fn(&str) -> Option<i16> {
-    let node = DevBroker::start(&dir.path().join("data"));
+    let node = Process::dev(&dir.path().join("data"));
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),
         client_software_version: "1".to_owned(),
@@ -249,7 +247,7 @@ fn broker_exits_on_metadata_log_write_failure() {
     let first = controller(&dir, address, address);
     let mut limited = Command::new("sh");
     let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" \"$@\"";
-    limited.args(["-c", script, env!("CARGO_BIN_EXE_barnabas-broker")]);
+    limited.args(["-c", script, BINARY]);
     let mut second = second_broker(limited, &dir, address);
     eventually("two brokers", || metadata(&first).brokers.len() == 2);
     let mut topics = 0..;
@@ -258,7 +256,7 @@ fn broker_exits_on_metadata_log_write_failure() {
         metadata(&first).brokers.len() == 1
     });
     let log = log_of(&mut second);
-    assert_eq!(second.child.wait().expect("broker should exit").code(), Some(1));
+    assert_eq!(second.wait(), Some(1));
     assert!(log.contains("failed to append to the metadata log"), "{log}");
     assert!(log.contains(FIRST_SEGMENT), "{log}");
 }
@@ -294,11 +292,10 @@ fn readiness_reports_missing_quorum_peers() {
     );
     let config = properties(dir.path(), &alone);
     let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--no-initial-controllers"];
-    let child = broker(&run).spawn().expect("broker should start");
-    let node = DevBroker { child, kafka: address, http, page: None };
+    let _node = Process::spawn(&mut broker(&run));
     eventually("the HTTP listener", || TcpStream::connect(http).is_ok());
-    eventually("the cause", || node.get("/readyz").contains("no controller to fetch"));
-    assert!(node.get("/readyz").starts_with("HTTP/1.1 503"));
+    eventually("the cause", || http::get(http, "/readyz").contains("no controller to fetch"));
+    assert!(http::get(http, "/readyz").starts_with("HTTP/1.1 503"));
 }
 
 /// Proxies connections to a controller. While the flag is set, closes Raft connections but still

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::dev::DevBroker;
-use crate::{broker, expect_failure, output, properties};
+use crate::support::process::{Process, broker};
+use crate::{expect_failure, output, properties};
 
 /// The configs that Apache Kafka 4 ships with, except for the node's identity and `log.dirs`.
 const STOCK: &str = "controller.quorum.bootstrap.servers=localhost:9093
@@ -27,9 +27,9 @@ const SASL: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONT
 inter.broker.listener.name=PLAINTEXT";
 
 /// A running node and the parent of its log directory.
-fn node() -> (TempDir, DevBroker) {
+fn node() -> (TempDir, Process) {
     let dir = TempDir::new().expect("temp dir should be created");
-    let node = DevBroker::start(&dir.path().join("data"));
+    let node = Process::dev(&dir.path().join("data"));
     (dir, node)
 }
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::fixture::{Fixture, Http};
-use crate::nodes::CLUSTER;
+use crate::support::process::CLUSTER;
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}"#;
 const PROTOBUF: &str = r#"syntax = "proto3"; message Order { int32 id = 1; }"#;

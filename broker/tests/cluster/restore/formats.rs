@@ -18,7 +18,8 @@ use barnabas_wire::api::write_txn_markers::{
 use super::fixture::{Fixture, NEW_CLUSTER, commit, create, fetch, files, shared_dir};
 use crate::TIMEOUT;
 use crate::groups::committed;
-use crate::nodes::{CLUSTER, eventually};
+use crate::nodes::eventually;
+use crate::support::process::CLUSTER;
 use crate::tiered_replicas::delete_records;
 use crate::validation::fixture::request;
 

@@ -1,7 +1,5 @@
 //! A cluster in which validated topics and `_schemas` are on different brokers.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
@@ -18,7 +16,8 @@ use serde_json::{Value, json};
 
 use crate::TIMEOUT;
 use crate::nodes::{TestCluster, eventually};
-use crate::ports::reserved_address;
+use crate::support::http;
+use crate::support::ports::reserved_address;
 
 const TRANSACTIONAL_ID: &str = "validated";
 /// The last version with topic names, and the first that adds partitions to transactions.
@@ -194,15 +193,6 @@ fn topic(name: &str, broker: i32, configs: &[(&str, &str)]) -> CreatableTopic {
 
 /// Returns the body of a successful response.
 pub(crate) fn http(port: u16, target: &str, body: &str) -> Option<String> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-    let request = format!(
-        "{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
-         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
-    );
-    stream.write_all(request.as_bytes()).ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
+    let response = http::send(([127, 0, 0, 1], port).into(), target, "", body).ok()?;
     Some(response.strip_prefix("HTTP/1.1 200")?.split_once("\r\n\r\n")?.1.to_owned())
 }

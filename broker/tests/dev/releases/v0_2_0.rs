@@ -51,17 +51,16 @@ fn reads_directory_of_killed_broker() {
 fn assert_intact(name: &str) {
     let dir = tempfile::tempdir().expect("temp dir should be created");
     unpack(ARCHIVE, dir.path());
-    let arguments = SETTINGS.map(|setting| ["--override", setting]).concat();
     // The second start reads what this release wrote.
     for _ in 0..2 {
-        let mut broker = Broker::start_with(&dir.path().join(name), &arguments);
+        let mut broker = Broker::start_with(&dir.path().join(name), &[], &SETTINGS);
         assert_transactions(&broker);
         assert_orders_and_offsets(&broker, TOPIC_ID);
         assert_eq!(values(&broker, "state", 0), ["new", "null", "last"]);
         assert_groups(&broker);
         assert_user(&broker);
         assert_feature_levels(&broker);
-        assert_eq!(broker.terminate(), Some(0));
+        assert_eq!(broker.process.terminate(), Some(0));
     }
 }
 

@@ -6,8 +6,6 @@
 //! * the Avro schema `Order` under the subject `orders-value`
 //! * generation 1, a backup of all topics
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use barnabas_wire::ErrorCode;
@@ -17,12 +15,13 @@ use barnabas_wire::api::list_offsets::{
 };
 
 use super::{KEEP_OFFSETS, assert_orders_and_offsets, unpack, values};
+use crate::support::http;
+use crate::support::process::Process;
 use crate::{Broker, TIMEOUT};
 
 const ARCHIVE: &[u8] = include_bytes!("../release-3374f4d.tar.gz");
 const TOPIC_ID: &str = "hR4o1EhzQ--SABbIYjApcA";
-const ARGUMENTS: [&str; 5] =
-    ["--override", KEEP_OFFSETS, "--registry", "--registry-port=0", "--rest-port=0"];
+const FLAGS: [&str; 3] = ["--registry", "--registry-port=0", "--rest-port=0"];
 
 #[test]
 fn reads_logs_schemas_tiered_segments_and_backups() {
@@ -30,13 +29,13 @@ fn reads_logs_schemas_tiered_segments_and_backups() {
     unpack(ARCHIVE, dir.path());
     // The second start reads what this release wrote.
     for copy in ["first", "second"] {
-        let mut broker = Broker::start_with(&dir.path().join("data"), &ARGUMENTS);
+        let mut broker = Broker::start_with(&dir.path().join("data"), &FLAGS, &[KEEP_OFFSETS]);
         assert_history(&broker, "history");
         assert_orders_and_offsets(&broker, TOPIC_ID);
-        assert_schema(&mut broker);
+        assert_schema(&broker.process);
         restore_history(&broker, copy);
         assert_history(&broker, copy);
-        assert_eq!(broker.terminate(), Some(0));
+        assert_eq!(broker.process.terminate(), Some(0));
     }
 }
 
@@ -63,22 +62,13 @@ fn restore_history(broker: &Broker, name: &str) {
     assert_eq!(created.error_code, ErrorCode::NONE, "{created:?}");
 }
 
-fn assert_schema(broker: &mut Broker) {
-    let address = broker.stdout.find_map(|line| {
-        let line = line.expect("read should succeed");
-        let rest = line.strip_prefix("Schema Registry: curl http://")?;
-        Some(rest.split('/').next()?.to_owned())
-    });
+fn assert_schema(broker: &Process) {
+    let address = broker.address("Schema Registry: curl http://");
     let address = address.expect("broker should print the registry's address");
-    let request = "GET /subjects/orders-value/versions/1 HTTP/1.1\r\n\
-                   Host: localhost\r\nConnection: close\r\n\r\n";
     let start = Instant::now();
     // The registry is unavailable until it has read its topic.
     loop {
-        let mut stream = TcpStream::connect(&address).expect("connect should succeed");
-        stream.write_all(request.as_bytes()).expect("request should be sent");
-        let mut response = String::new();
-        stream.read_to_string(&mut response).expect("response should arrive");
+        let response = http::get(address, "/subjects/orders-value/versions/1");
         if response.contains(r#""id":1,"#) && response.contains("Order") {
             return;
         }

@@ -13,8 +13,9 @@ use tokio::time::{sleep, timeout};
 
 use super::{start_secured, tls};
 use crate::configs::Client;
-use crate::ports::reserved_address;
-use crate::{CLUSTER, expect_failure, output, properties};
+use crate::support::ports::reserved_address;
+use crate::support::process::CLUSTER;
+use crate::{expect_failure, output, properties};
 
 struct Browser {
     dialer: TlsDialer,
