@@ -8,9 +8,10 @@ use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
-use crate::tls::write_certificates;
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::eventually;
+use crate::support::tls::write_certificates;
 
 const SETTINGS: &str = "\
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
@@ -85,7 +86,7 @@ fn acls_propagate_to_all_brokers() {
 #[test]
 fn forwarded_request_is_authorized_as_original_user() {
     let dir = TempDir::new().expect("temp dir should be created");
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     let nodes = TestCluster::with_user("node", &settings_with_users(dir.path()));
     let creation =
         AclCreation { operation: CREATE, host: "127.0.0.0/8".to_owned(), ..grant("app-") };

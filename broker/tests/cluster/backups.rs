@@ -8,15 +8,15 @@ use barnabas_backup::{
 };
 use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_generation, verify_topics};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
-use barnabas_wire::api::delete_topics::DeleteTopicsRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::TIMEOUT;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
 use crate::support::process::{CLUSTER, broker};
-use crate::tiered_replicas::{offset, produce};
+use crate::support::{eventually, poll};
+use crate::tiered_replicas::produce;
 
 const KEY: [u8; 32] = [b'k'; 32];
 const LATEST: i64 = -1;
@@ -41,9 +41,7 @@ fn survives_coordinator_failure_and_retains_deleted_topic() {
     assert_eq!(topic.segments().count(), 1, "small segments are merged");
     let later = bucket.path(&bucket.latest().metadata.key);
 
-    let topic_names = vec!["t".to_owned()];
-    let request = DeleteTopicsRequest { topic_names, timeout_ms: 30_000, topics: Vec::new() };
-    assert_eq!(nodes.client(1).call(5, &request).responses[0].error_code, ErrorCode::NONE);
+    assert_eq!(nodes.client(1).delete(&["t"]), ErrorCode::NONE);
     eventually(TIMEOUT, || bucket.catalog().deleted_topics.len() == 1);
     eventually(TIMEOUT, || !replaced.exists() && !later.exists());
     let retained = bucket.await_backup(2);
@@ -113,9 +111,7 @@ fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
     append(&nodes, 0);
     let topic = bucket.await_backup(1);
-    let topic_names = vec!["t".to_owned()];
-    let request = DeleteTopicsRequest { topic_names, timeout_ms: 30_000, topics: Vec::new() };
-    nodes.client(1).call(5, &request);
+    nodes.client(1).delete(&["t"]);
     eventually(TIMEOUT, || bucket.catalog().deleted_topics.iter().any(|it| !it.is_unconfirmed));
     (0..3).for_each(|id| nodes.kill(id));
 
@@ -168,7 +164,7 @@ fn append(nodes: &TestCluster, at: i64) {
     eventually(TIMEOUT, || {
         let Some(leader) = nodes.client(1).leader("t") else { return false };
         let mut client = nodes.client(leader);
-        offset(&mut client, "t", LATEST) == at && produce(&mut client, "t", at) == at
+        client.offset("t", LATEST) == at && produce(&mut client, "t", at) == at
     });
 }
 
@@ -218,12 +214,10 @@ impl Fixture {
     }
 
     fn await_backup(&self, end_offset: i64) -> TopicBackup {
-        let mut found = None;
-        eventually(TIMEOUT, || {
-            found = self.runtime.block_on(self.reader.topic("t", None)).ok().map(|it| it.1);
-            found.as_ref().is_some_and(|topic| topic.partitions[0].end_offset == end_offset)
-        });
-        found.expect("topic should be backed up")
+        poll(TIMEOUT, || {
+            let (_, topic) = self.runtime.block_on(self.reader.topic("t", None)).ok()?;
+            (topic.partitions[0].end_offset == end_offset).then_some(topic)
+        })
     }
 
     /// The partitions of the damaged objects.

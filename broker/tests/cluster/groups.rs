@@ -5,17 +5,11 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
-use barnabas_wire::api::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use barnabas_wire::api::offset_fetch::{
-    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::{eventually, poll, requests};
 
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
@@ -26,21 +20,7 @@ const COMMITS: i64 = 30;
 /// acknowledged offset.
 fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
     for offset in first.. {
-        let partition = OffsetCommitRequestPartition {
-            committed_offset: offset,
-            ..OffsetCommitRequestPartition::default()
-        };
-        let request = OffsetCommitRequest {
-            group_id: GROUP.into(),
-            topics: vec![OffsetCommitRequestTopic {
-                name: TOPIC.into(),
-                partitions: vec![partition],
-                ..OffsetCommitRequestTopic::default()
-            }],
-            ..OffsetCommitRequest::default()
-        };
-        let Ok(response) = coordinator.try_call(9, &request) else { break };
-        let code = response.topics[0].partitions[0].error_code;
+        let Ok(code) = coordinator.commit(GROUP, TOPIC, offset) else { break };
         if code != ErrorCode::NONE {
             assert!(code.is_retriable(), "{code:?}");
             break;
@@ -50,30 +30,9 @@ fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
     acked.load(Ordering::SeqCst)
 }
 
-/// Looks up the group's coordinator, if available.
-pub(crate) fn coordinator(node: &mut Client) -> Option<i32> {
-    let request = FindCoordinatorRequest {
-        coordinator_keys: vec![GROUP.into()],
-        ..FindCoordinatorRequest::default()
-    };
-    let found = node.call(4, &request).coordinators.remove(0);
-    (found.error_code == ErrorCode::NONE).then_some(found.node_id)
-}
-
 /// The committed offset; `None` while the coordinator has not loaded it.
 pub(crate) fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
-    let request = OffsetFetchRequest {
-        groups: vec![OffsetFetchRequestGroup {
-            group_id: GROUP.into(),
-            topics: Some(vec![OffsetFetchRequestTopics {
-                name: TOPIC.into(),
-                partition_indexes: vec![0],
-                ..OffsetFetchRequestTopics::default()
-            }]),
-            ..OffsetFetchRequestGroup::default()
-        }],
-        ..OffsetFetchRequest::default()
-    };
+    let request = requests::offset_fetch(GROUP, Some(TOPIC));
     let group = coordinator.try_call(8, &request)?.groups.remove(0);
     let partition = group.topics.first().map(|topic| topic.partitions[0].clone());
     let codes = [Some(group.error_code), partition.as_ref().map(|found| found.error_code)];
@@ -88,12 +47,8 @@ fn committed_offsets_survive_coordinator_failover() {
     assert_eq!(nodes.client(0).create(TOPIC), ErrorCode::NONE);
     let mut stored_offset = -1;
     for _ in 0..3 {
-        let mut victim = None;
-        eventually(TIMEOUT, || {
-            victim = coordinator(&mut nodes.client(0));
-            victim.is_some_and(|id| committed(&mut nodes.client(id)).is_ok_and(|at| at.is_some()))
-        });
-        let victim = victim.expect("group should have a coordinator");
+        let is_loaded = |id: &i32| committed(&mut nodes.client(*id)).is_ok_and(|at| at.is_some());
+        let victim = poll(TIMEOUT, || nodes.client(0).coordinator(GROUP).filter(is_loaded));
         let (client, acked) = (nodes.client(victim), AtomicI64::new(stored_offset));
         let last = std::thread::scope(|scope| {
             let committer = scope.spawn(|| commit(client, stored_offset + 1, &acked));
@@ -103,16 +58,13 @@ fn committed_offsets_survive_coordinator_failover() {
         });
         let start = Instant::now();
         let mut survivor = nodes.client((victim + 1) % 3);
-        let mut found = None;
-        eventually(TIMEOUT, || {
-            let next = coordinator(&mut survivor).filter(|next| *next != victim);
-            found = next.and_then(|next| committed(&mut nodes.client(next)).ok()?);
-            found.is_some()
+        stored_offset = poll(TIMEOUT, || {
+            let next = survivor.coordinator(GROUP).filter(|next| *next != victim)?;
+            committed(&mut nodes.client(next)).ok()?
         });
         let took = start.elapsed();
         // broker.session.timeout.ms is 9 s.
         assert!(took < Duration::from_secs(6), "the group had no coordinator for {took:?}");
-        stored_offset = found.expect("committed offset should be loaded");
         assert!(
             stored_offset == last || stored_offset == last + 1,
             "committed {last}, found {stored_offset}"

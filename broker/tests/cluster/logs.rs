@@ -1,26 +1,15 @@
 //! Cluster changes appear in the broker log at the default level.
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::eventually;
 
 fn wait_for_line(nodes: &TestCluster, id: i32, fragments: &[&str]) {
     println!("waiting for {fragments:?} after:\n{}", nodes.stderr(id));
     let matches = |line: &str| fragments.iter().all(|fragment| line.contains(fragment));
     eventually(TIMEOUT, || nodes.stderr(id).lines().any(matches));
-}
-
-fn reassign(client: &mut Client, replicas: &[i32]) {
-    let partition = ReassignablePartition { partition_index: 0, replicas: Some(replicas.to_vec()) };
-    let topics = vec![ReassignableTopic { name: "t".into(), partitions: vec![partition] }];
-    let response =
-        client.call(0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() });
-    assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::NONE);
 }
 
 #[test]
@@ -31,9 +20,9 @@ fn logs_failover_and_reassignment() {
     let mut client = nodes.client(survivor);
     assert_eq!(client.create_with("t", 3), ErrorCode::NONE);
     // Make the active controller the partition leader, so that one failure moves both roles.
-    reassign(&mut client, &[victim]);
+    client.reassign("t", &[victim]);
     eventually(TIMEOUT, || client.leader("t") == Some(victim));
-    reassign(&mut client, &[victim, survivor]);
+    client.reassign("t", &[victim, survivor]);
     let added = format!("t-0: [{victim}] -> [{victim}, {survivor}]");
     wait_for_line(&nodes, survivor, &["reassignments started", &added]);
     wait_for_line(&nodes, survivor, &["reassignments completed", &added]);

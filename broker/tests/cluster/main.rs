@@ -4,7 +4,6 @@
 
 mod acls;
 mod backups;
-mod client;
 mod groups;
 mod logs;
 mod membership;
@@ -31,7 +30,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_quorum::ResponsePartitionData;
 
 use nodes::TestCluster;
-use support::TIMEOUT;
+use support::{TIMEOUT, eventually, poll};
 
 /// Makes sessions outlast [`TIMEOUT`], so that a test fails if it depends on session expiry.
 const LONG_SESSIONS: &str = "broker.session.timeout.ms=120000\n";
@@ -60,8 +59,8 @@ fn forwards_through_any_node_and_survives_controller_failure() {
 
     nodes.run(leader);
     let mut restarted = nodes.client(leader);
-    nodes::eventually(TIMEOUT, || restarted.topics().contains(&"after".to_owned()));
-    nodes::eventually(TIMEOUT, || {
+    eventually(TIMEOUT, || restarted.topics().contains(&"after".to_owned()));
+    eventually(TIMEOUT, || {
         let quorum = nodes.client(survivor).quorum();
         let end = quorum.high_watermark;
         quorum.current_voters.iter().all(|voter| voter.log_end_offset >= end - 5)
@@ -75,15 +74,10 @@ fn forwards_through_any_node_and_survives_controller_failure() {
 fn replaces_killed_leader_before_session_timeout() {
     let mut nodes = TestCluster::start(LONG_SESSIONS);
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
-    let mut victim = None;
-    nodes::eventually(TIMEOUT, || {
-        victim = nodes.client(0).leader("t");
-        victim.is_some()
-    });
-    let victim = victim.expect("partition should have a leader");
+    let victim = poll(TIMEOUT, || nodes.client(0).leader("t"));
     nodes.kill(victim);
     let mut survivor = nodes.client((victim + 1) % 3);
-    nodes::eventually(TIMEOUT, || survivor.leader("t").is_some_and(|leader| leader != victim));
+    eventually(TIMEOUT, || survivor.leader("t").is_some_and(|leader| leader != victim));
 }
 
 #[test]
@@ -94,7 +88,7 @@ fn restarted_broker_registers_before_session_timeout() {
         nodes.kill(victim);
         nodes.run(victim);
         let mut restarted = nodes.client(victim);
-        nodes::eventually(TIMEOUT, || restarted.brokers() == 3);
+        eventually(TIMEOUT, || restarted.brokers() == 3);
     }
 }
 
@@ -112,7 +106,7 @@ fn all_nodes_stop_concurrently() {
     for id in 0..3 {
         nodes.run(id);
     }
-    nodes::eventually(TIMEOUT, || nodes.client(0).leader("a").is_some());
+    eventually(TIMEOUT, || nodes.client(0).leader("a").is_some());
 }
 
 #[test]
@@ -124,11 +118,11 @@ fn wiped_node_fetches_snapshot() {
     for number in 0..40 {
         assert_eq!(nodes.client(leader).create(&format!("t{number}")), ErrorCode::NONE);
     }
-    nodes::eventually(TIMEOUT, || nodes.has_snapshot(leader));
+    eventually(TIMEOUT, || nodes.has_snapshot(leader));
     nodes.wipe(lost);
     nodes.run(lost);
     let mut restarted = nodes.client(lost);
-    nodes::eventually(TIMEOUT, || restarted.topics().len() == 40);
+    eventually(TIMEOUT, || restarted.topics().len() == 40);
     assert!(nodes.has_snapshot(lost));
 }
 
@@ -145,7 +139,7 @@ fn controller_with_new_directory_replaces_its_old_voter() {
     nodes.wipe(lost);
     nodes.run_joining(lost);
     let mut other = nodes.client(before.leader_id);
-    nodes::eventually(TIMEOUT, || {
+    eventually(TIMEOUT, || {
         let now = directory(&other.quorum());
         now.is_some() && now != directory(&before)
     });
@@ -163,7 +157,7 @@ fn runs_with_dedicated_brokers_and_controller() {
     // The other broker forwards to the restarted controller.
     assert_eq!(nodes.client(2).create_with("u", 2), ErrorCode::NONE);
     // The controller lists only observers that have fetched since its restart.
-    nodes::eventually(TIMEOUT, || client.quorum().observers.len() == 2);
+    eventually(TIMEOUT, || client.quorum().observers.len() == 2);
     for id in [1, 2, 0] {
         assert_eq!(nodes.terminate(id), Some(0), "node {id}");
     }

@@ -4,12 +4,13 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{ApiVersionsRequest, DescribeClusterRequest, UnregisterControllerRequest};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::eventually;
 use crate::support::process::CLUSTER;
 
 fn controller(nodes: &TestCluster, id: i32) -> Client {
-    Client::connect(nodes.controller_port(id)).expect("controller should listen")
+    Client::connect(("127.0.0.1", nodes.controller_port(id))).expect("controller should listen")
 }
 
 #[test]

@@ -3,21 +3,13 @@
 use std::time::{Duration, Instant};
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::eventually;
 use crate::support::process::CLUSTER;
-
-fn delete(client: &mut Client, topic: &str) -> ErrorCode {
-    let state = DeleteTopicState { name: Some(topic.to_owned()), ..DeleteTopicState::default() };
-    let request =
-        DeleteTopicsRequest { topics: vec![state], timeout_ms: 30_000, ..Default::default() };
-    client.call(6, &request).responses[0].error_code
-}
 
 #[test]
 fn lagging_node_applies_deletions_from_snapshot() {
@@ -40,7 +32,7 @@ fn lagging_node_applies_deletions_from_snapshot() {
     // From now on, topics are placed on the two others.
     eventually(TIMEOUT, || client.brokers() == 2);
     for topic in ["gone", "recreated"] {
-        assert_eq!(delete(&mut client, topic), ErrorCode::NONE);
+        assert_eq!(client.delete(&[topic]), ErrorCode::NONE);
     }
     assert_eq!(client.create_with("recreated", 2), ErrorCode::NONE);
     for n in 0..40 {
@@ -115,5 +107,5 @@ fn removed_leader_does_not_respond_from_stale_state() {
     eventually(TIMEOUT, || removed.contains(&former.call(0, &remove).error_code));
     eventually(TIMEOUT, || other.quorum().leader_id != quorum.leader_id);
     assert_eq!(other.create_with("new", 1), ErrorCode::NONE);
-    assert_eq!(delete(&mut former, "new"), ErrorCode::NONE);
+    assert_eq!(former.delete(&["new"]), ErrorCode::NONE);
 }

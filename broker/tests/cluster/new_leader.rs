@@ -1,40 +1,23 @@
 //! A broker that does not host a partition returns its current leader.
 
-use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
-use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponseTopic};
-use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use barnabas_wire::api::metadata::MetadataResponseTopic;
+use barnabas_wire::api::produce::ProduceRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::{poll, requests};
 
 /// Waits until the only topic has a leader, and returns its metadata.
 fn topic(client: &mut Client) -> MetadataResponseTopic {
-    let mut metadata = None;
-    eventually(TIMEOUT, || {
-        let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-        metadata = client.call(12, &request).topics.pop();
-        metadata.as_ref().is_some_and(|topic| topic.partitions[0].leader_id >= 0)
-    });
-    metadata.expect("topic should exist")
-}
-
-fn fetch(topic_id: Uuid) -> FetchRequest {
-    let partition = FetchPartition { partition_max_bytes: 1 << 20, ..FetchPartition::default() };
-    let partitions = vec![partition];
-    let topics = vec![FetchTopic { topic_id, partitions, ..FetchTopic::default() }];
-    FetchRequest { topics, ..FetchRequest::default() }
+    let has_leader = |topic: &MetadataResponseTopic| topic.partitions[0].leader_id >= 0;
+    poll(TIMEOUT, || client.metadata().topics.pop().filter(has_leader))
 }
 
 pub(crate) fn produce(name: &str) -> ProduceRequest {
-    let mut batch = BatchBuilder::new(BatchOptions::default());
-    batch.append(0, None, Some(b"value"));
-    let records = Some(batch.build().to_bytes());
-    let partition_data = vec![PartitionProduceData { index: 0, records }];
-    let topic = TopicProduceData { name: name.into(), partition_data, ..Default::default() };
-    ProduceRequest { acks: 1, topic_data: vec![topic], ..ProduceRequest::default() }
+    let records = requests::plain_record(0, b"value");
+    ProduceRequest { acks: 1, ..requests::produce(name, Uuid::ZERO, 0, records) }
 }
 
 #[test]
@@ -49,7 +32,7 @@ fn not_leader_error_includes_leader_endpoint() {
     let mut client = nodes.client(non_replica);
     self::topic(&mut client);
 
-    let response = client.call(16, &fetch(topic.topic_id));
+    let response = client.call(16, &requests::fetch("", topic.topic_id, &[(0, 0)]));
     let rejected = &response.responses[0].partitions[0];
     assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     assert_eq!(rejected.current_leader.leader_id, leader);

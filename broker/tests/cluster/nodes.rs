@@ -2,14 +2,15 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::client::Client;
+use crate::support::client::Client;
 use crate::support::ports::reserved_address;
 use crate::support::process::{CLUSTER, Process, broker};
+use crate::support::{eventually, poll};
 
 /// Ids of the metadata directories, by node.
 const DIRECTORIES: [&str; 3] =
@@ -182,14 +183,8 @@ impl TestCluster {
     }
 
     fn connect(&self, id: i32) -> Client {
-        let port = self.clients[index(id)];
-        let mut connected = None;
-        eventually(TIMEOUT, || {
-            // The listener is bound early, but serves only after the node has joined.
-            connected = Client::connect(port).ok();
-            connected.is_some()
-        });
-        connected.expect("client should be connected")
+        // The listener is bound early, but serves only after the node has joined.
+        poll(TIMEOUT, || Client::connect(("127.0.0.1", self.port(id))).ok())
     }
 
     pub(crate) fn kill(&mut self, id: i32) {
@@ -266,14 +261,4 @@ impl Drop for TestCluster {
 
 fn index(id: i32) -> usize {
     usize::try_from(id).expect("node ID should not be negative")
-}
-
-/// Polls until the condition holds.
-#[track_caller]
-pub(crate) fn eventually(timeout: Duration, mut condition: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < timeout, "condition not met within {timeout:?}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
 }

@@ -7,8 +7,9 @@ use barnabas_wire::api::alter_client_quotas::{
 use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::eventually;
 
 const KEY: &str = "controller_mutation_rate";
 /// Partitions per second. One mutation exhausts the quota for more than a minute.

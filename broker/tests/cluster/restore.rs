@@ -6,27 +6,25 @@ mod formats;
 use std::fs;
 use std::path::Path;
 
-use barnabas_records::{BatchOptions, ProducerFields};
+use barnabas_records::BatchOptions;
 use barnabas_wire::api::alter_user_scram_credentials::ScramCredentialUpsertion;
 use barnabas_wire::api::create_topics::CreatableTopic;
-use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
 use barnabas_wire::api::{
-    AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteTopicsRequest,
-    DescribeUserScramCredentialsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
-    MetadataRequest,
+    AlterUserScramCredentialsRequest, CreateAclsRequest, DescribeUserScramCredentialsRequest,
+    ElectLeadersRequest, MetadataRequest,
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 
-use self::fixture::{Fixture, NEW_CLUSTER, commit, create, fetch, files, shared_dir};
+use self::fixture::{Fixture, NEW_CLUSTER, commit, files, shared_dir};
 use crate::TIMEOUT;
 use crate::acls::grant;
-use crate::client::Client;
 use crate::groups::committed;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
 use crate::schema_registry::http;
+use crate::support::client::Client;
 use crate::support::ports::reserved_address;
 use crate::support::process::{CLUSTER, broker};
-use crate::tiered_replicas::{delete_records, offset};
+use crate::support::{eventually, poll, requests};
 
 const EARLIEST_LOCAL: i64 = -4;
 const COMPACTED: &[(&str, &str)] =
@@ -49,9 +47,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     write_state(&old);
     old.create("dropped", &[]);
     old.await_backup();
-    let topic_names = vec!["dropped".to_owned()];
-    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
-    old.nodes.client(1).call(5, &delete);
+    old.nodes.client(1).delete(&["dropped"]);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
     drop(old);
@@ -78,7 +74,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     eventually(TIMEOUT, || new.nodes.stderr(0).contains("dropped (last in generation"));
     new.await_error("is corrupt");
     assert_eq!(new.nodes.client(1).leader("compacted"), None);
-    assert_eq!(offset(&mut new.leader("t"), "t", -1), 5, "no segment is downloaded first");
+    assert_eq!(new.leader("t").offset("t", -1), 5, "no segment is downloaded first");
 
     (0..3).for_each(|id| new.nodes.kill(id));
     segments.for_each(|(path, content)| fs::write(path, content).unwrap());
@@ -119,7 +115,8 @@ fn retention_warning_of_held_restore_follows_configs_and_survives_restart() {
     new.await_phase("Held");
     let warns = |it: &Fixture| it.status(0, "/restore")["retentionWarning"].is_string();
     for (retention, expires) in [("1", true), ("-1", false), ("1", true)] {
-        set_config(&new, (2, "t"), "retention.ms", retention);
+        let altered = new.nodes.client(1).set_topic_config("t", "retention.ms", retention);
+        assert_eq!(altered, ErrorCode::NONE);
         eventually(TIMEOUT, || warns(&new) == expires);
     }
     new.nodes.kill(0);
@@ -168,9 +165,7 @@ fn restores_topics_that_were_deleted_before_last_backup() {
     write_records(&old);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
-    let topic_names = TOPICS.map(|(topic, _)| topic.to_owned()).into();
-    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
-    old.nodes.client(1).call(5, &delete);
+    old.nodes.client(1).delete(&TOPICS.map(|(topic, _)| topic));
     old.await_backup();
     drop(old);
     let source = dir.path().join(CLUSTER);
@@ -190,7 +185,7 @@ fn copies_past_lost_segments_and_skips_only_accepted_loss() {
     old.create("t", TIERED);
     (0..7).for_each(|at| assert_eq!(old.produce("t", BatchOptions::default()), at));
     let (_, mut expected) = old.content("t");
-    eventually(TIMEOUT, || offset(&mut old.leader("t"), "t", EARLIEST_LOCAL) == 6);
+    eventually(TIMEOUT, || old.leader("t").offset("t", EARLIEST_LOCAL) == 6);
     old.await_backup();
     drop(old);
     let source = dir.path().join(CLUSTER);
@@ -246,12 +241,10 @@ fn restores_deleted_topics_for_cluster_admins() {
     let restore = |user, source: &str, name: &str| {
         let (restore_from, name) = (source.to_owned(), name.to_owned());
         let topic = CreatableTopic { name, restore_from, ..CreatableTopic::default() };
-        create(&mut cluster.nodes.client_of(user, 1), topic)
+        cluster.nodes.client_of(user, 1).create_topic(topic).error_code
     };
     assert_eq!(restore("node", "t", "t"), ErrorCode::TOPIC_ALREADY_EXISTS);
-    let topic_names = TOPICS.map(|(topic, _)| topic.to_owned()).into();
-    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
-    cluster.nodes.client(1).call(5, &delete);
+    cluster.nodes.client(1).delete(&TOPICS.map(|(topic, _)| topic));
     cluster.nodes.client(1).call(3, &CreateAclsRequest { creations: vec![grant("t")] });
     cluster.await_backup();
 
@@ -306,7 +299,8 @@ fn keeps_client_listener_closed_if_source_has_same_cluster_id() {
     );
     eventually(TIMEOUT, || nodes.stderr(0).contains("format the new cluster with another id"));
     assert_eq!(nodes.client(0).create_with("t", 1), ErrorCode::REQUEST_TIMED_OUT);
-    assert!(Client::connect(apps).unwrap().try_call(9, &MetadataRequest::default()).is_err());
+    let mut app = Client::connect(("127.0.0.1", apps)).unwrap();
+    assert!(app.try_call(9, &MetadataRequest::default()).is_err());
 }
 
 fn write_records(cluster: &Fixture) {
@@ -314,15 +308,14 @@ fn write_records(cluster: &Fixture) {
         cluster.create(topic, configs);
         (0..5).for_each(|at| assert_eq!(cluster.produce(topic, BatchOptions::default()), at));
     }
-    delete_records(&mut cluster.leader("t"), "t", 1);
-    delete_records(&mut cluster.leader("emptied"), "emptied", 5);
+    cluster.leader("t").delete_records("t", 1);
+    cluster.leader("emptied").delete_records("emptied", 5);
 }
 
 /// Writes an open transaction, an ACL, a credential, a committed offset and a schema.
 fn write_state(cluster: &Fixture) {
     cluster.create("open", &[]);
-    let producer = ProducerFields { id: 9, epoch: 0, base_sequence: 0 };
-    cluster.produce("open", BatchOptions { producer, transactional: true, ..Default::default() });
+    cluster.produce("open", requests::transactional(9, 0));
     let mut client = cluster.nodes.client(1);
     client.call(3, &CreateAclsRequest { creations: vec![grant("tiered")] });
     let upsertions = vec![ScramCredentialUpsertion {
@@ -343,19 +336,15 @@ fn write_state(cluster: &Fixture) {
 
 fn check_state(cluster: &Fixture) {
     eventually(TIMEOUT, || {
-        let read = fetch(&mut cluster.leader("open"), "open", 0, 1);
+        let read = cluster.leader("open").fetch("open", 0, 1);
         let aborted = read.aborted_transactions.unwrap_or_default();
         read.last_stable_offset == 2 && aborted.iter().any(|it| it.producer_id == 9)
     });
     assert_eq!(cluster.nodes.client_of("app", 1).topics(), ["tiered"]);
     let users = DescribeUserScramCredentialsRequest { users: None };
     assert_eq!(cluster.nodes.client(1).call(0, &users).results[0].user, "scram");
-    let mut offset = None;
-    eventually(TIMEOUT, || {
-        offset = committed(&mut cluster.leader("__consumer_offsets")).ok().flatten();
-        offset.is_some()
-    });
-    assert_eq!(offset, Some(3));
+    let offset = poll(TIMEOUT, || committed(&mut cluster.leader("__consumer_offsets")).ok()?);
+    assert_eq!(offset, 3);
     eventually(TIMEOUT, || {
         let response = http(cluster.registry_ports[2], "GET /subjects/s/versions/1", "");
         response.is_some_and(|it| it["id"] == 1)
@@ -367,14 +356,7 @@ fn serves(cluster: &Fixture, user: &str) -> bool {
 }
 
 fn release(cluster: &Fixture) {
-    set_config(cluster, (4, ""), "barnabas.restore.hold.listeners", "false");
-}
-
-fn set_config(cluster: &Fixture, (resource_type, resource): (i8, &str), name: &str, value: &str) {
-    let (name, value) = (name.into(), Some(value.into()));
-    let configs = vec![AlterableConfig { name, config_operation: 0, value }];
-    let resources =
-        vec![AlterConfigsResource { resource_type, resource_name: resource.to_owned(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-    assert_eq!(cluster.nodes.client(1).call(1, &request).responses[0].error_code, ErrorCode::NONE);
+    const BROKER: i8 = 4;
+    let name = "barnabas.restore.hold.listeners";
+    assert_eq!(cluster.nodes.client(1).set_config(BROKER, "", name, "false"), ErrorCode::NONE);
 }

@@ -1,35 +1,29 @@
 //! The Schema Registry's topic: creation, another registry's records, and takeover.
 
-use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_wire::ErrorCode;
+use barnabas_records::BatchOptions;
 use barnabas_wire::api::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
 use barnabas_wire::api::create_acls::CreateAclsRequest;
 use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use barnabas_wire::api::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
-};
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use barnabas_wire::api::incremental_alter_configs as incremental;
-use barnabas_wire::api::metadata::MetadataRequest;
+use barnabas_wire::{ErrorCode, Uuid};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
 use crate::acls::{grant, settings_with_users};
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
-use crate::support::http;
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
 use crate::support::ports::reserved_address;
-use crate::tls::write_certificates;
-use crate::validation::fixture::request;
+use crate::support::tls::write_certificates;
+use crate::support::{eventually, http, requests};
 
 const TOPIC: &str = "_schemas";
 
 #[test]
 fn takes_over_foreign_topic_and_fences_its_writer() {
     let dir = TempDir::new().unwrap();
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     let settings = settings_with_users(dir.path()) + "offsets.topic.replication.factor=3\n";
     let mut nodes = TestCluster::with_user("node", &settings);
     let acls = CreateAclsRequest { creations: vec![grant(TOPIC)] };
@@ -76,22 +70,21 @@ fn writes_only_to_a_topic_with_its_own_compaction() {
     restart(&mut nodes, ports, false);
     assert_eq!(register(ports[0], "a", "int")["error_code"], 50001);
     // Unlike `compact`, this policy allows DeleteRecords.
-    assert_eq!(set_config(&mut nodes.client(0), "cleanup.policy", "delete"), ErrorCode::NONE);
+    let altered = nodes.client(0).set_topic_config(TOPIC, "cleanup.policy", "delete");
+    assert_eq!(altered, ErrorCode::NONE);
 
     restart(&mut nodes, ports, true);
     assert_eq!(register(ports[0], "a", "int")["error_code"], 50001);
-    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: -1 }];
-    let topics = vec![DeleteRecordsTopic { name: TOPIC.to_owned(), partitions }];
-    let truncate = DeleteRecordsRequest { topics, timeout_ms: 30_000 };
-    let response = nodes.client(leader(&nodes)).call(2, &truncate);
+    let response = nodes.client(leader(&nodes)).call(2, &requests::delete_records(TOPIC, -1));
     assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::POLICY_VIOLATION);
-    assert_eq!(set_config(&mut nodes.client(0), "cleanup.policy", "compact"), ErrorCode::NONE);
+    let altered = nodes.client(0).set_topic_config(TOPIC, "cleanup.policy", "compact");
+    assert_eq!(altered, ErrorCode::NONE);
     eventually(TIMEOUT, || register(ports[0], "a", "int")["id"] == 1);
 }
 
 /// Tries to delete the topic in each request format, to add a partition and to change its configs.
 fn destructive_changes(client: &mut Client) -> [ErrorCode; 7] {
-    let topics = client.call(12, &MetadataRequest { topics: None, ..Default::default() }).topics;
+    let topics = client.metadata().topics;
     let found = topics.iter().find(|it| it.name.as_deref() == Some(TOPIC));
     let topic_id = found.expect("topic should exist").topic_id;
     let delete = |topic| DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
@@ -111,26 +104,13 @@ fn destructive_changes(client: &mut Client) -> [ErrorCode; 7] {
         client.call(6, &by_id).responses[0].error_code,
         client.call(3, &grow).results[0].error_code,
         client.call(2, &reset).responses[0].error_code,
-        set_config(client, "cleanup.policy", "delete"),
-        set_config(client, "unclean.leader.election.enable", "true"),
+        client.set_topic_config(TOPIC, "cleanup.policy", "delete"),
+        client.set_topic_config(TOPIC, "unclean.leader.election.enable", "true"),
     ]
 }
 
 fn delete_topic(client: &mut Client) -> ErrorCode {
-    let topic_names = vec![TOPIC.to_owned()];
-    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
-    client.call(5, &delete).responses[0].error_code
-}
-
-fn set_config(client: &mut Client, name: &str, value: &str) -> ErrorCode {
-    let (name, value) = (name.to_owned(), Some(value.to_owned()));
-    let resources = vec![incremental::AlterConfigsResource {
-        resource_type: 2,
-        resource_name: TOPIC.to_owned(),
-        configs: vec![incremental::AlterableConfig { name, config_operation: 0, value }],
-    }];
-    let alter = incremental::IncrementalAlterConfigsRequest { resources, validate_only: false };
-    client.call(1, &alter).responses[0].error_code
+    client.call(5, &requests::delete_topic(TOPIC)).responses[0].error_code
 }
 
 fn leader(nodes: &TestCluster) -> i32 {
@@ -163,9 +143,7 @@ fn restart(nodes: &mut TestCluster, ports: [u16; 3], takeover: bool) {
 fn produce_foreign(client: &mut Client) -> ErrorCode {
     let key = br#"{"keytype":"SCHEMA","subject":"old","version":1,"magic":1}"#;
     let value = br#"{"subject":"old","version":1,"id":7,"schema":"{\"type\": \"int\"}"}"#;
-    let mut batch = BatchBuilder::new(BatchOptions::default());
-    batch.append(0, Some(key), Some(value));
-    let mut produce = request(TOPIC, BatchOptions::default(), &[None]);
-    produce.topic_data[0].partition_data[0].records = Some(batch.build().to_bytes());
+    let batch = requests::record(BatchOptions::default(), 0, Some(key), Some(value));
+    let produce = requests::produce(TOPIC, Uuid::ZERO, 0, batch.to_bytes());
     client.call(12, &produce).responses[0].partition_responses[0].error_code
 }

@@ -5,16 +5,14 @@ use barnabas_metadata::tenant::{DEFINITION_KEY, Limit, TENANT_RESOURCE, TENANT_U
 use barnabas_metadata::usage::TenantUsage;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
 use barnabas_wire::api::produce::ProduceRequest;
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use crate::TIMEOUT;
-use crate::client::Client;
 use crate::new_leader::produce;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::eventually;
 
 const TOPICS: [&str; 3] = ["shop.a", "shop.b", "shop.c"];
 /// The size of the batch of [`produce`].
@@ -49,19 +47,14 @@ fn limit_on_stored_bytes_survives_controller_failure() {
 }
 
 fn set_limit(client: &mut Client, bytes: u64) {
-    let value = Some(format!("topicPrefix=shop.\nstoredBytes={bytes}\n"));
-    let configs =
-        vec![AlterableConfig { name: DEFINITION_KEY.to_owned(), config_operation: 0, value }];
-    let resource_name = "shop".to_owned();
-    let resources =
-        vec![AlterConfigsResource { resource_type: TENANT_RESOURCE, resource_name, configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-    assert_eq!(client.call(1, &request).responses[0].error_code, ErrorCode::NONE);
+    let definition = format!("topicPrefix=shop.\nstoredBytes={bytes}\n");
+    let altered = client.set_config(TENANT_RESOURCE, "shop", DEFINITION_KEY, &definition);
+    assert_eq!(altered, ErrorCode::NONE);
 }
 
 /// Tries the brokers until the leader gives a final response.
 fn write(nodes: &TestCluster, live: &[i32], topic: &str) -> ErrorCode {
-    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, ..produce(topic) };
+    let request = ProduceRequest { acks: -1, ..produce(topic) };
     let mut code = ErrorCode::NONE;
     eventually(TIMEOUT, || {
         live.iter().any(|id| {

@@ -1,15 +1,13 @@
 //! A tiered topic with three replicas.
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
-use crate::tiered_replicas::{offset, produce, producer_at};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::{eventually, poll};
+use crate::tiered_replicas::{produce, producer_at};
 
 #[test]
 fn all_replicas_free_uploaded_segments_and_new_leader_continues() {
@@ -25,7 +23,7 @@ fn all_replicas_free_uploaded_segments_and_new_leader_continues() {
     assert_eq!(set(&mut client, "internal.segment.bytes", "1500"), ErrorCode::NONE);
     assert_eq!(set(&mut client, "remote.storage.enable", "true"), ErrorCode::NONE);
     (0..6).for_each(|id| assert_eq!(produce(&mut client, "t", id), id));
-    eventually(TIMEOUT, || offset(&mut client, "t", -1) == 6);
+    eventually(TIMEOUT, || client.offset("t", -1) == 6);
 
     nodes.kill(first);
     let (_, mut client) = leader(&nodes, &[(first + 1) % 3, (first + 2) % 3]);
@@ -40,29 +38,20 @@ fn all_replicas_free_uploaded_segments_and_new_leader_continues() {
     }
 
     assert_eq!(set(&mut client, "retention.bytes", "3000"), ErrorCode::NONE);
-    eventually(TIMEOUT, || offset(&mut client, "t", -2) == 9);
+    eventually(TIMEOUT, || client.offset("t", -2) == 9);
     assert_eq!(set(&mut client, "remote.storage.enable", "false"), ErrorCode::INVALID_CONFIG);
     assert_eq!(set(&mut client, "remote.log.delete.on.disable", "true"), ErrorCode::NONE);
     assert_eq!(set(&mut client, "remote.storage.enable", "false"), ErrorCode::NONE);
-    eventually(TIMEOUT, || offset(&mut client, "t", -2) == 11);
+    eventually(TIMEOUT, || client.offset("t", -2) == 11);
 }
 
 /// Waits until one of `candidates` leads the partition.
 fn leader(nodes: &TestCluster, candidates: &[i32]) -> (i32, Client) {
-    let mut found = None;
-    eventually(TIMEOUT, || {
-        found = candidates.iter().find(|id| offset(&mut nodes.client(**id), "t", -1) >= 0);
-        found.is_some()
-    });
-    let id = *found.expect("partition should have a leader");
+    let leads = |id: &i32| nodes.client(*id).offset("t", -1) >= 0;
+    let id = poll(TIMEOUT, || candidates.iter().copied().find(leads));
     (id, nodes.client(id))
 }
 
 fn set(client: &mut Client, name: &str, value: &str) -> ErrorCode {
-    let configs =
-        vec![AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }];
-    let resources =
-        vec![AlterConfigsResource { resource_type: 2, resource_name: "t".into(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-    client.call(1, &request).responses[0].error_code
+    client.set_topic_config("t", name, value)
 }

@@ -1,40 +1,23 @@
 //! TLS and mTLS between nodes.
 
-use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
 use std::time::Duration;
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::{alter_configs, incremental_alter_configs};
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use barnabas_wire::api::alter_configs;
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
-
-/// Writes a CA certificate, and a key and certificate for `CN=node` signed by that CA.
-pub(crate) fn write_certificates(dir: &Path) {
-    let mut params = CertificateParams::new(Vec::new()).expect("CA parameters should be valid");
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let key = KeyPair::generate().expect("key generation should succeed");
-    let ca = CertifiedIssuer::self_signed(params, key).expect("signing should succeed");
-    fs::write(dir.join("ca.pem"), ca.pem()).expect("path should be writable");
-    let mut params =
-        CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("address should be valid");
-    params.distinguished_name.push(DnType::CommonName, "node");
-    let key = KeyPair::generate().expect("key generation should succeed");
-    let certificate = params.signed_by(&key, &ca).expect("signing should succeed");
-    let text = key.serialize_pem() + &certificate.pem();
-    fs::write(dir.join("node.pem"), text).expect("path should be writable");
-}
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::tls::write_certificates;
+use crate::support::{eventually, requests};
 
 #[test]
 fn controllers_use_tls_and_reject_plaintext() {
     let dir = TempDir::new().expect("temp dir should be created");
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     let nodes = TestCluster::start(&format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
          ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n\
@@ -62,7 +45,7 @@ fn enables_tls_with_rolling_restarts() {
     const PLAIN: &str = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
     const TLS: &str = "PLAINTEXT:SSL,CONTROLLER:SSL";
     let dir = TempDir::new().expect("temp dir should be created");
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     let mut nodes = TestCluster::start(&format!(
         "ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n",
         dir.path().display()
@@ -88,7 +71,7 @@ fn enables_tls_with_rolling_restarts() {
 #[test]
 fn rejects_invalid_dynamic_tls_configs() {
     let dir = TempDir::new().expect("temp dir should be created");
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     let [keys, ca, missing] = ["node.pem", "ca.pem", "missing.pem"]
         .map(|name| dir.path().join(name).display().to_string());
     let nodes = TestCluster::start(&format!(
@@ -135,21 +118,9 @@ fn set_by_both_apis(
     value: &str,
 ) -> [(ErrorCode, Option<String>); 2] {
     const BROKER: i8 = 4;
-    let (name, value) = (name.to_owned(), Some(value.to_owned()));
-    let resources = vec![incremental_alter_configs::AlterConfigsResource {
-        resource_type: BROKER,
-        resource_name: id.to_string(),
-        configs: vec![incremental_alter_configs::AlterableConfig {
-            name: name.clone(),
-            config_operation: 0,
-            value: value.clone(),
-        }],
-    }];
-    let request = incremental_alter_configs::IncrementalAlterConfigsRequest {
-        resources,
-        validate_only: false,
-    };
+    let request = requests::set_config(BROKER, &id.to_string(), name, value);
     let incremental = client.call(1, &request).responses.remove(0);
+    let (name, value) = (name.to_owned(), Some(value.to_owned()));
     let resources = vec![alter_configs::AlterConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string(),

@@ -1,13 +1,12 @@
 //! OAUTHBEARER authentication between nodes.
 
-use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{fs, thread};
 
 use barnabas_wire::ErrorCode;
 use base64::Engine;
@@ -16,7 +15,8 @@ use rcgen::{KeyPair, PKCS_ED25519, SigningKey};
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::eventually;
 
 /// The lifetime of a file-based token, in seconds.
 const LIFETIME_S: u64 = 6;

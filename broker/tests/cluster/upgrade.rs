@@ -1,7 +1,6 @@
 //! Upgrades a static quorum to kraft.version 1, then removes and adds a voter.
 
 use barnabas_wire::api::add_raft_voter::{AddRaftVoterRequest, Listener};
-use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use barnabas_wire::api::update_features::{
     FeatureUpdateKey, UpdateFeaturesRequest, UpdateFeaturesResponse,
@@ -9,8 +8,9 @@ use barnabas_wire::api::update_features::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::TIMEOUT;
-use crate::client::Client;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
+use crate::support::client::Client;
+use crate::support::eventually;
 use crate::support::process::CLUSTER;
 
 const KRAFT_VERSION: &str = "kraft.version";
@@ -19,7 +19,8 @@ const UNSAFE_DOWNGRADE: i8 = 3;
 
 fn update(
     client: &mut Client,
-    (level, upgrade_type): (i16, i8),
+    level: i16,
+    upgrade_type: i8,
     validate_only: bool,
 ) -> UpdateFeaturesResponse {
     let update = FeatureUpdateKey {
@@ -34,14 +35,7 @@ fn update(
 
 /// Returns the finalized level. An absent feature means 0, as in Kafka.
 fn level(client: &mut Client) -> i16 {
-    let request = ApiVersionsRequest {
-        client_software_name: "test".to_owned(),
-        client_software_version: "1".to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    let finalized = client.call(4, &request).finalized_features;
-    let kraft = finalized.iter().find(|feature| feature.name == KRAFT_VERSION);
-    kraft.map_or(0, |feature| feature.max_version_level)
+    client.feature_level(KRAFT_VERSION).unwrap_or(0)
 }
 
 /// The voters and their directories.
@@ -61,21 +55,21 @@ fn upgrades_static_quorum_to_dynamic() {
     // The new leader has had no contact with the stopped voter.
     let mut client = nodes.client(other);
     eventually(TIMEOUT, || {
-        let rejected = update(&mut client, (1, UPGRADE), false);
+        let rejected = update(&mut client, 1, UPGRADE, false);
         assert_eq!(rejected.error_code, ErrorCode::INVALID_UPDATE_VERSION);
         let reason = rejected.error_message.unwrap_or_default();
         reason.contains(&format!("the directory ids of voters {silent} are not known"))
     });
 
     nodes.run(silent);
-    eventually(TIMEOUT, || update(&mut client, (1, UPGRADE), true).error_code == ErrorCode::NONE);
+    eventually(TIMEOUT, || update(&mut client, 1, UPGRADE, true).error_code == ErrorCode::NONE);
     assert_eq!(level(&mut client), 0, "validate_only should not change the level");
-    assert_eq!(update(&mut client, (1, UPGRADE), false).error_code, ErrorCode::NONE);
+    assert_eq!(update(&mut client, 1, UPGRADE, false).error_code, ErrorCode::NONE);
     for id in 0..3 {
         let mut client = nodes.client(id);
         eventually(TIMEOUT, || level(&mut client) == 1);
     }
-    let rejected = update(&mut client, (0, UNSAFE_DOWNGRADE), false);
+    let rejected = update(&mut client, 0, UNSAFE_DOWNGRADE, false);
     assert_eq!(rejected.error_code, ErrorCode::INVALID_UPDATE_VERSION);
     let current_voters = voters(&mut client);
     assert_eq!(current_voters.len(), 3);

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use self::fixture::{Fixture, REGISTRY, request};
 use crate::TIMEOUT;
-use crate::nodes::eventually;
+use crate::support::eventually;
 
 const UNKNOWN: Option<&[u8]> = Some(b"\0\x7f\0\0\0\x02");
 

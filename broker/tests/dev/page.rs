@@ -3,15 +3,15 @@
 use std::net::SocketAddr;
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::leave_group::{LeaveGroupRequest, MemberIdentity};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{Broker, GROUP, TOPIC};
-use crate::support::http;
+use super::{GROUP, TOPIC, join, start};
+use crate::support::process::Process;
+use crate::support::{http, requests};
 
 struct Page {
-    broker: Broker,
+    broker: Process,
     address: SocketAddr,
     _dir: TempDir,
 }
@@ -21,8 +21,8 @@ impl Page {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("temp dir should be created");
         let actions = "--page-actions=produce,resend,reset-offsets,create-topic";
-        let broker = Broker::start_with(dir.path(), &["--page-port=0", actions], &[]);
-        let address = broker.process.page().expect("page should start");
+        let (broker, _) = start(dir.path(), &["--page-port=0", actions], &[]);
+        let address = broker.page().expect("page should start");
         let page = Self { broker, address, _dir: dir };
         let topic = json!({"name": TOPIC, "partitions": 2, "configs": {"retention.ms": "-1"}});
         page.act("create-topic", &topic);
@@ -108,18 +108,18 @@ fn resends_dead_letters_to_their_origin() {
 fn resets_only_idle_group_with_current_preview() {
     let page = Page::start();
     page.produce(0, Some("order"), &[]);
-    let member_id = page.broker.join().member_id;
+    let mut client = page.broker.client();
+    let member_id = join(&mut client).member_id;
     let to_end = json!({"group": GROUP, "topic": TOPIC, "partition": 0, "to": "end"});
     assert!(page.post("reset-offsets/preview", &to_end, 400).contains("has a member"));
-    let members = vec![MemberIdentity { member_id, ..MemberIdentity::default() }];
-    let leave = LeaveGroupRequest { group_id: GROUP.into(), members, ..Default::default() };
-    assert_eq!(page.broker.call(&leave).error_code, ErrorCode::NONE);
+    let leave = requests::leave_group(GROUP, &member_id);
+    assert_eq!(client.call_latest(&leave).error_code, ErrorCode::NONE);
 
     let forward = page.act("reset-offsets/preview", &to_end);
     page.act("reset-offsets", &forward["plan"]);
     assert!(page.post("reset-offsets", &forward["plan"], 400).contains("have moved"));
     let back = page.act("reset-offsets/preview", &json!({"group": GROUP, "shift": -5}));
-    assert_eq!(page.broker.committed(), 1);
+    assert_eq!(client.committed(GROUP), [1]);
     page.act("reset-offsets", &back["plan"]);
-    assert_eq!(page.broker.committed(), 0);
+    assert_eq!(client.committed(GROUP), [0]);
 }

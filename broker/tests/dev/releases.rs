@@ -11,12 +11,14 @@ use std::path::Path;
 
 use barnabas_records::Batches;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponseTopic};
-use barnabas_wire::api::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
+use barnabas_wire::api::metadata::MetadataResponseTopic;
 use barnabas_wire::{ErrorCode, Records};
 
-use crate::{Broker, TIMEOUT};
+use crate::support::client::Client;
+use crate::support::requests;
+use crate::support::requests::TOPIC_RESOURCE;
+use crate::{TIMEOUT, start};
 
 /// A directory of `barnabas-broker dev` at c054489, the first release, after SIGTERM: topic
 /// `orders` with two partitions, a config, records with and without compression, and groups that
@@ -26,7 +28,6 @@ const TOPIC: &str = "orders";
 const TOPIC_ID: &str = "hpShhBpgSQSjqaP_2R8Ccg";
 /// Group IDs with both positive and negative hashes.
 const GROUPS: [&str; 4] = ["simple", "exactly-once", "console-consumer-1", "billing"];
-const TOPIC_RESOURCE: i8 = 2;
 /// Keeps the archived offsets from expiring.
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
@@ -36,40 +37,28 @@ fn unpack(archive: &[u8], dir: &Path) {
         .expect("archive should unpack");
 }
 
-fn topic(broker: &Broker, name: &str) -> MetadataResponseTopic {
-    let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-    let topics = broker.call(&request).topics.into_iter();
+fn topic(client: &mut Client, name: &str) -> MetadataResponseTopic {
     let has_name = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(name);
-    topics.into_iter().find(has_name).expect("topic should exist")
+    client.metadata().topics.into_iter().find(has_name).expect("topic should exist")
 }
 
 /// One `read_committed` Fetch from `offset`.
-fn fetch(broker: &Broker, name: &str, partition: i32, offset: i64) -> PartitionData {
-    let partitions = vec![FetchPartition {
-        partition,
-        fetch_offset: offset,
-        partition_max_bytes: i32::MAX,
-        ..FetchPartition::default()
-    }];
-    let topic_id = topic(broker, name).topic_id;
-    let request = FetchRequest {
-        max_wait_ms: i32::try_from(TIMEOUT.as_millis()).expect("value should be in range"),
-        min_bytes: 1,
-        isolation_level: 1,
-        topics: vec![FetchTopic { topic_id, partitions, ..FetchTopic::default() }],
-        ..FetchRequest::default()
-    };
-    let fetched = broker.call(&request).responses.remove(0).partitions.remove(0);
+fn fetch(client: &mut Client, name: &str, partition: i32, offset: i64) -> PartitionData {
+    let mut request = requests::fetch(name, topic(client, name).topic_id, &[(partition, offset)]);
+    request.topics[0].partitions[0].partition_max_bytes = i32::MAX;
+    let max_wait_ms = i32::try_from(TIMEOUT.as_millis()).expect("value should be in range");
+    let request = FetchRequest { max_wait_ms, min_bytes: 1, isolation_level: 1, ..request };
+    let fetched = client.call_latest(&request).responses.remove(0).partitions.remove(0);
     assert_eq!(fetched.error_code, ErrorCode::NONE);
     fetched
 }
 
 /// The values of a partition up to its last stable offset, aborted ones included. A tombstone is
 /// `null`.
-fn values(broker: &Broker, name: &str, partition: i32) -> Vec<String> {
+fn values(client: &mut Client, name: &str, partition: i32) -> Vec<String> {
     let (mut values, mut offset) = (Vec::new(), 0);
     loop {
-        let fetched = fetch(broker, name, partition, offset);
+        let fetched = fetch(client, name, partition, offset);
         let Some(Records::Inline(bytes)) = fetched.records else { panic!("no records") };
         for batch in Batches::new(bytes) {
             let batch = batch.expect("batch should be valid");
@@ -87,7 +76,7 @@ fn values(broker: &Broker, name: &str, partition: i32) -> Vec<String> {
     }
 }
 
-fn retention(broker: &Broker) -> Option<String> {
+fn retention(client: &mut Client) -> Option<String> {
     let resource = DescribeConfigsResource {
         resource_type: TOPIC_RESOURCE,
         resource_name: TOPIC.into(),
@@ -95,32 +84,18 @@ fn retention(broker: &Broker) -> Option<String> {
     };
     let request =
         DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
-    broker.call(&request).results.remove(0).configs.remove(0).value
-}
-
-fn committed(broker: &Broker, group: &str) -> Vec<i64> {
-    let request = OffsetFetchRequest {
-        groups: vec![OffsetFetchRequestGroup {
-            group_id: group.into(),
-            topics: None,
-            ..OffsetFetchRequestGroup::default()
-        }],
-        ..OffsetFetchRequest::default()
-    };
-    let response = broker.call_with_retry(&request, |response| response.groups[0].error_code);
-    let topics = response.groups[0].topics.iter();
-    topics.flat_map(|topic| &topic.partitions).map(|it| it.committed_offset).collect()
+    client.call_latest(&request).results.remove(0).configs.remove(0).value
 }
 
 /// Checks the data that is common to all release archives.
-fn assert_orders_and_offsets(broker: &Broker, topic_id: &str) {
-    let topic = topic(broker, TOPIC);
+fn assert_orders_and_offsets(client: &mut Client, topic_id: &str) {
+    let topic = topic(client, TOPIC);
     assert_eq!((topic.topic_id.to_string().as_str(), topic.partitions.len()), (topic_id, 2));
-    assert_eq!(retention(broker).as_deref(), Some("-1"));
-    assert_eq!(values(broker, TOPIC, 0), ["zero", "one", "two"]);
-    assert_eq!(values(broker, TOPIC, 1), ["packed"; 20]);
+    assert_eq!(retention(client).as_deref(), Some("-1"));
+    assert_eq!(values(client, TOPIC, 0), ["zero", "one", "two"]);
+    assert_eq!(values(client, TOPIC, 1), ["packed"; 20]);
     for group in GROUPS {
-        assert_eq!(committed(broker, group), [2], "{group}");
+        assert_eq!(client.committed(group), [2], "{group}");
     }
 }
 
@@ -130,8 +105,8 @@ fn reads_data_of_first_release() {
     unpack(FIRST, dir.path());
     // The second start reads what this release wrote.
     for _ in 0..2 {
-        let mut broker = Broker::start_with(&dir.path().join("data"), &[], &[KEEP_OFFSETS]);
-        assert_orders_and_offsets(&broker, TOPIC_ID);
-        assert_eq!(broker.process.terminate(), Some(0));
+        let (mut broker, mut client) = start(&dir.path().join("data"), &[], &[KEEP_OFFSETS]);
+        assert_orders_and_offsets(&mut client, TOPIC_ID);
+        assert_eq!(broker.terminate(), Some(0));
     }
 }

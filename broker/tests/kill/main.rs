@@ -2,10 +2,10 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod client;
 #[path = "../support/mod.rs"]
 mod support;
 
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
@@ -13,16 +13,20 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use barnabas_records::ProducerFields;
-use barnabas_wire::ErrorCode;
+use barnabas_records::{BatchOptions, Batches};
+use barnabas_wire::{ErrorCode, Uuid};
+use bytes::Bytes;
 use rustix::process::Signal;
 
-use client::Client;
+use support::client::Client;
 use support::process::{BINARY, Process};
+use support::{now_ms, poll, requests};
 
 const TOPIC: &str = "kept";
 const ROUNDS: u64 = 4;
 const PARTITIONS: i32 = 3;
+/// Values are padded to this size, so that segments roll in a short test.
+const VALUE_BYTES: usize = 1_500;
 /// Records acknowledged before the first kill. Each round adds this many more.
 const RECORDS: u64 = 100;
 /// Offsets that are committed before a kill.
@@ -37,6 +41,44 @@ struct Acked {
     value: String,
 }
 
+impl Client {
+    /// Produces a record with acks=all and returns its offset. Fails if the connection breaks.
+    fn produce(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        value: &str,
+        options: BatchOptions,
+    ) -> io::Result<Result<i64, ErrorCode>> {
+        let padded = format!("{value:<VALUE_BYTES$}");
+        let batch = requests::record(options, now_ms(), None, Some(padded.as_bytes()));
+        let request = requests::produce(topic, Uuid::ZERO, partition, batch.to_bytes());
+        let result = self.try_call(9, &request)?.responses.remove(0).partition_responses.remove(0);
+        Ok(if result.error_code.is_none() {
+            Ok(result.base_offset)
+        } else {
+            Err(result.error_code)
+        })
+    }
+
+    /// Every record of a partition, by offset.
+    fn read_all(&mut self, topic: &str, partition: i32) -> Vec<(i64, String)> {
+        let (mut values, mut offset) = (Vec::new(), 0);
+        loop {
+            let request = requests::fetch(topic, Uuid::ZERO, &[(partition, offset)]);
+            let data = poll(TIMEOUT, || {
+                let data = self.call(11, &request).responses.remove(0).partitions.remove(0);
+                data.error_code.is_none().then_some(data)
+            });
+            let bytes = data.records.as_ref().and_then(|records| records.bytes().cloned());
+            collect(bytes.unwrap_or_default(), &mut offset, &mut values);
+            if offset >= data.high_watermark {
+                return values;
+            }
+        }
+    }
+}
+
 #[test]
 fn acknowledged_records_and_offsets_survive() {
     let dir = tempfile::tempdir().unwrap();
@@ -44,24 +86,24 @@ fn acknowledged_records_and_offsets_survive() {
     let mut committed = 0;
     for round in 0..ROUNDS {
         let broker = start(dir.path());
-        let mut admin = Client::connect(broker.kafka());
+        let mut admin = broker.client();
         if round == 0 {
-            admin.create(&[TOPIC.to_owned()], PARTITIONS);
-            admin.find_coordinator("readers");
+            admin.create_all([requests::topic(TOPIC, PARTITIONS, 1, &[])]);
+            poll(TIMEOUT, || admin.coordinator("readers"));
         } else {
             check(&mut admin, &acked);
-            let found = admin.committed("readers", TOPIC);
+            let found = admin.committed("readers")[0];
             assert!(found >= committed, "round {round}: offset {found}, not {committed}");
         }
         // A recreated topic must not inherit any state.
-        admin.create(&["fleeting".to_owned()], 1);
+        admin.create_all([requests::topic("fleeting", 1, 1, &[])]);
         write_until_killed(&broker, round, &mut acked, &mut committed);
     }
     let mut broker = start(dir.path());
-    check(&mut Client::connect(broker.kafka()), &acked);
+    check(&mut broker.client(), &acked);
     assert_eq!(broker.terminate(), Some(0));
     let broker = start(dir.path());
-    check(&mut Client::connect(broker.kafka()), &acked);
+    check(&mut broker.client(), &acked);
 }
 
 /// `BARNABAS_BROKER` names another binary, such as a release build to measure.
@@ -90,7 +132,7 @@ fn write_until_killed(broker: &Process, round: u64, acked: &mut Vec<Acked>, comm
             assert!(begin.elapsed() < TIMEOUT, "{records:?} records, {offsets:?} offsets");
             std::thread::sleep(Duration::from_millis(1));
         }
-        Client::connect(address).delete("fleeting");
+        assert_eq!(broker.client().delete(&["fleeting"]), ErrorCode::NONE);
         broker.send(Signal::KILL);
         for producer in producers {
             acked.extend(producer.join().unwrap());
@@ -100,17 +142,13 @@ fn write_until_killed(broker: &Process, round: u64, acked: &mut Vec<Acked>, comm
 }
 
 fn produce(address: SocketAddr, partition: i32, round: u64, records: &AtomicU64) -> Vec<Acked> {
-    let mut client = Client::connect(address);
+    let mut client = Client::connect(address).unwrap();
     let mut acked = Vec::new();
-    let producer = |sequence| ProducerFields {
-        id: 1_000 * i64::from(partition) + i64::try_from(round).unwrap(),
-        epoch: 0,
-        base_sequence: sequence,
-    };
+    let id = 1_000 * i64::from(partition) + i64::try_from(round).unwrap();
     let mut sequence = 0;
     loop {
         let value = format!("round {round} partition {partition} number {sequence}");
-        match client.produce(TOPIC, partition, &value, producer(sequence)) {
+        match client.produce(TOPIC, partition, &value, requests::idempotent(id, sequence)) {
             Ok(Ok(offset)) => {
                 acked.push(Acked { partition, offset, value });
                 sequence += 1;
@@ -129,7 +167,7 @@ fn produce(address: SocketAddr, partition: i32, round: u64, records: &AtomicU64)
 
 /// Commits one offset after the other; returns the last that was acknowledged.
 fn commit(address: SocketAddr, mut offset: i64, offsets: &AtomicU64) -> i64 {
-    let mut client = Client::connect(address);
+    let mut client = Client::connect(address).unwrap();
     loop {
         match client.commit("readers", TOPIC, offset + 1) {
             Ok(ErrorCode::NONE) => {
@@ -164,13 +202,13 @@ fn restarts_quickly_with_1000_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let mut broker = start(dir.path());
     let empty = resident_kib(broker.child.id());
-    let mut client = Client::connect(broker.kafka());
+    let mut client = broker.client();
     let names: Vec<String> = (0..100).map(|number| format!("topic-{number}")).collect();
     let begin = Instant::now();
-    client.create(&names, 10);
+    client.create_all(Vec::from_iter(names.iter().map(|name| requests::topic(name, 10, 1, &[]))));
     let created_in = begin.elapsed();
     for name in &names {
-        while client.produce(name, 3, "one", ProducerFields::NONE).unwrap().is_err() {
+        while client.produce(name, 3, "one", BatchOptions::default()).unwrap().is_err() {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -178,7 +216,7 @@ fn restarts_quickly_with_1000_partitions() {
     let begin = Instant::now();
     let broker = start(dir.path());
     let started_in = begin.elapsed();
-    let mut client = Client::connect(broker.kafka());
+    let mut client = broker.client();
     let began = Instant::now();
     for name in &names {
         assert_eq!(client.read_all(name, 3).len(), 1);
@@ -192,6 +230,20 @@ fn restarts_quickly_with_1000_partitions() {
     );
     assert!(started_in < Duration::from_secs(10), "{started_in:?}");
     assert!(full < empty + 100_000, "{full} KiB after {empty} KiB");
+}
+
+fn collect(bytes: Bytes, offset: &mut i64, values: &mut Vec<(i64, String)>) {
+    for batch in Batches::new(bytes) {
+        let batch = batch.unwrap();
+        batch.verify().unwrap();
+        let records = batch.decompress(1 << 20).unwrap();
+        for record in batch.records(&records) {
+            let record = record.unwrap();
+            let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
+            values.push((record.offset, value.trim_end().to_owned()));
+        }
+        *offset = batch.header.next_offset();
+    }
 }
 
 fn resident_kib(pid: u32) -> u64 {

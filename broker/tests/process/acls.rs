@@ -7,7 +7,7 @@ use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 use tempfile::TempDir;
 
-use crate::configs::Client;
+use crate::support::client::Client;
 use crate::support::process::Process;
 
 const ANY: i8 = 1;
@@ -35,7 +35,7 @@ impl Client {
             permission_type: ALLOW,
         };
         let request = CreateAclsRequest { creations: vec![creation] };
-        self.call(&request).results.remove(0).error_code
+        self.call_latest(&request).results.remove(0).error_code
     }
 
     /// Deletes the ACLs of a principal; returns how many there were.
@@ -50,7 +50,7 @@ impl Client {
             permission_type: ANY,
         };
         let result =
-            self.call(&DeleteAclsRequest { filters: vec![filter] }).filter_results.remove(0);
+            self.call_latest(&DeleteAclsRequest { filters: vec![filter] }).filter_results.remove(0);
         assert_eq!(result.error_code, ErrorCode::NONE, "{:?}", result.error_message);
         result.matching_acls.len()
     }
@@ -66,7 +66,7 @@ impl Client {
             operation: ANY,
             permission_type: ANY,
         };
-        let response = self.call(&request);
+        let response = self.call_latest(&request);
         assert_eq!(response.error_code, ErrorCode::NONE, "{:?}", response.error_message);
         let acls = response.resources.into_iter().flat_map(|resource| resource.acls);
         acls.map(|acl| acl.principal).collect()
@@ -80,7 +80,7 @@ impl Client {
             allow_auto_topic_creation: false,
             ..MetadataRequest::default()
         };
-        self.call(&request).topics.remove(0).error_code
+        self.call_latest(&request).topics.remove(0).error_code
     }
 }
 
@@ -89,7 +89,7 @@ fn enforces_acls_from_creation_to_deletion() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = Process::dev_with(&data, &SETTINGS);
-    let mut client = Client::new(&dev);
+    let mut client = dev.client();
     let (unknown, denied) =
         (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     assert_eq!(client.metadata_error("t"), unknown);
@@ -104,7 +104,7 @@ fn enforces_acls_from_creation_to_deletion() {
     assert_eq!(dev.terminate(), Some(0));
 
     let mut dev = Process::dev_with(&data, &SETTINGS);
-    let mut client = Client::new(&dev);
+    let mut client = dev.client();
     assert_eq!(client.metadata_error("t"), denied);
     assert_eq!(client.revoke("User:app"), 1);
     assert_eq!(client.metadata_error("t"), unknown);
@@ -116,7 +116,7 @@ fn audits_denials_and_changes() {
     let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
     let mut dev = Process::dev_logging(&dir.path().join("data"), &SETTINGS, &log);
-    let mut client = Client::new(&dev);
+    let mut client = dev.client();
     assert_eq!(client.grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(client.metadata_error("t"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     assert_eq!(dev.terminate(), Some(0));
@@ -133,7 +133,7 @@ fn warns_about_unenforced_acls_at_startup() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = Process::dev_with(&data, &SETTINGS);
-    assert_eq!(Client::new(&dev).grant("User:app", "t"), ErrorCode::NONE);
+    assert_eq!(dev.client().grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(dev.terminate(), Some(0));
 
     let log = dir.path().join("log");

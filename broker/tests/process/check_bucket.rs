@@ -1,9 +1,10 @@
 //! `check-bucket`, `check-feature`, and the default bucket of `dev`.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tempfile::TempDir;
 
+use crate::support::eventually;
 use crate::support::process::{CLUSTER, Process};
 use crate::{expect_failure, output};
 
@@ -32,11 +33,7 @@ fn rejects_the_prefix_that_dev_claimed() {
     let dir = TempDir::new().expect("temp dir should be created");
     let _dev = Process::dev(&dir.path().join("data"));
     let bucket = dir.path().join("data/__cluster_metadata-0/bucket");
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !bucket.join("cluster.json").exists() {
-        assert!(Instant::now() < deadline, "dev should claim its bucket");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    eventually(Duration::from_secs(60), || bucket.join("cluster.json").exists());
     let url = format!("--override=barnabas.bucket.url=file://{}", bucket.display());
     assert!(output(&["check-bucket", &url]).status.success());
     let message = expect_failure(&["check-bucket", &url, "--cluster-id", CLUSTER]);

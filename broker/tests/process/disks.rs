@@ -7,12 +7,12 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
-use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
 use barnabas_wire::api::describe_log_dirs::DescribeLogDirsRequest;
 use tempfile::TempDir;
 
-use crate::configs::Client;
+use crate::support::client::Client;
 use crate::support::process::Process;
+use crate::support::requests;
 
 const TOPIC: &str = "spread";
 
@@ -24,21 +24,13 @@ fn start(dir: &Path) -> Process {
 }
 
 fn create(client: &mut Client, num_partitions: i32) {
-    let topic = CreatableTopic {
-        name: TOPIC.to_owned(),
-        num_partitions,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
-    assert_eq!(client.call(&request).topics[0].error_code, ErrorCode::NONE);
+    client.create_all([requests::topic(TOPIC, num_partitions, 1, &[])]);
 }
 
 /// Returns the topic's partitions per directory, excluding future replicas. `None` marks a failed
 /// directory.
 fn partitions(client: &mut Client) -> Vec<Option<Vec<i32>>> {
-    let response = client.call(&DescribeLogDirsRequest { topics: None });
+    let response = client.call_latest(&DescribeLogDirsRequest { topics: None });
     let mut dirs = response.results;
     dirs.sort_by(|a, b| a.log_dir.cmp(&b.log_dir));
     let by_dir = dirs.into_iter().map(|dir| {
@@ -55,7 +47,7 @@ fn partitions(client: &mut Client) -> Vec<Option<Vec<i32>>> {
 fn replica_moves_survive_restart() {
     let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
-    let mut client = Client::new(&dev);
+    let mut client = dev.client();
     create(&mut client, 4);
     let spread = partitions(&mut client);
     let counts: Vec<_> = spread.iter().flatten().map(Vec::len).collect();
@@ -64,7 +56,7 @@ fn replica_moves_survive_restart() {
     let topics =
         vec![AlterReplicaLogDirTopic { name: TOPIC.to_owned(), partitions: vec![0, 1, 2, 3, 9] }];
     let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path, topics }] };
-    let response = client.call(&request).results.remove(0);
+    let response = client.call_latest(&request).results.remove(0);
     let codes: Vec<_> = response.partitions.iter().map(|response| response.error_code).collect();
     assert_eq!(codes[..4], [ErrorCode::NONE; 4]);
     assert_eq!(codes[4], ErrorCode::REPLICA_NOT_AVAILABLE);
@@ -77,7 +69,7 @@ fn replica_moves_survive_restart() {
     drop(client);
     assert_eq!(dev.terminate(), Some(0));
     let mut dev = start(dir.path());
-    assert_eq!(partitions(&mut Client::new(&dev)), moved);
+    assert_eq!(partitions(&mut dev.client()), moved);
     assert_eq!(dev.terminate(), Some(0));
 }
 
@@ -85,15 +77,15 @@ fn replica_moves_survive_restart() {
 fn starts_with_unreadable_log_dir() {
     let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
-    create(&mut Client::new(&dev), 4);
-    let spread = partitions(&mut Client::new(&dev));
+    create(&mut dev.client(), 4);
+    let spread = partitions(&mut dev.client());
     assert_eq!(dev.terminate(), Some(0));
     // Replace the directory with a file to simulate a wrong mount.
     let (b, aside) = (dir.path().join("b"), dir.path().join("aside"));
     fs::rename(&b, &aside).expect("rename should succeed");
     fs::write(&b, "").expect("file should be written");
     let mut dev = start(dir.path());
-    let found = partitions(&mut Client::new(&dev));
+    let found = partitions(&mut dev.client());
     assert_eq!(found, [spread[0].clone(), None], "no replica is recreated elsewhere");
     let metrics = dev.get("/metrics");
     assert!(metrics.contains("kafka_log_logmanager_offlinelogdirectorycount 1"), "{metrics}");
@@ -101,7 +93,7 @@ fn starts_with_unreadable_log_dir() {
     fs::remove_file(&b).expect("file should be removable");
     fs::rename(&aside, &b).expect("rename should succeed");
     let mut dev = start(dir.path());
-    assert_eq!(partitions(&mut Client::new(&dev)), spread);
+    assert_eq!(partitions(&mut dev.client()), spread);
     assert_eq!(dev.terminate(), Some(0));
 }
 
@@ -116,7 +108,7 @@ fn starts_with_unreadable_first_directory() {
     fs::rename(&b, dir.path().join("aside")).expect("rename should succeed");
     fs::write(&b, "").expect("file should be written");
     let mut dev = start();
-    assert_eq!(partitions(&mut Client::new(&dev)), [Some(vec![]), None]);
+    assert_eq!(partitions(&mut dev.client()), [Some(vec![]), None]);
     assert_eq!(dev.terminate(), Some(0));
 }
 

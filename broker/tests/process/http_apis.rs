@@ -12,10 +12,7 @@ use barnabas_runtime::network::{Dialer, TcpDialer};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
-use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, PKCS_ED25519,
-    SigningKey,
-};
+use rcgen::{KeyPair, PKCS_ED25519, SigningKey};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
@@ -23,6 +20,7 @@ use tokio::time::{sleep, timeout};
 use crate::support::http;
 use crate::support::ports::reserved_address;
 use crate::support::process::{CLUSTER, PROBES, Process, broker};
+use crate::support::tls::write_certificates;
 use crate::{expect_failure, output, properties};
 
 const SUBJECT: &str = "/subjects/t-value/versions";
@@ -89,7 +87,7 @@ fn reports_port_in_use() {
 fn rejects_invalid_console_before_joining_cluster() {
     // The other voter never responds, so the node cannot register.
     let (dir, voter) = (TempDir::new().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
-    write_certificates(dir.path()).unwrap();
+    write_certificates(dir.path(), "app");
     fs::write(dir.path().join("short"), "key").unwrap();
     for (key, action, expected) in [
         ("absent", "produce", "cannot read console.session.key.file"),
@@ -132,7 +130,7 @@ async fn reloads_certificate_and_trust_store() {
     let (_dev, to) = start_secured(dir.path(), "SSL", "ssl.client.auth=required");
     let old = tls(dir.path(), true);
     assert_eq!(status(&old, to, SUBJECT, "Host: a").await, Some(403));
-    write_certificates(dir.path()).unwrap();
+    write_certificates(dir.path(), "app");
     let new = tls(dir.path(), true);
     let reloaded = async {
         while status(&new, to, SUBJECT, "Host: a").await != Some(403) {
@@ -182,7 +180,7 @@ async fn authenticates_scram_users_and_tokens() {
 
 /// Starts a registry whose clients have no ACLs. The broker logs to the file `log`.
 fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (Process, SocketAddr) {
-    write_certificates(dir).expect("certificates should be written");
+    write_certificates(dir, "app");
     let address = reserved_address();
     let settings = format!(
         "listeners=PLAINTEXT://127.0.0.1:0,{protocol}://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
@@ -196,18 +194,6 @@ fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (Process, Socket
     );
     let overrides: Vec<&str> = settings.lines().collect();
     (Process::dev_logging(&dir.join("data"), &overrides, &dir.join("log")), address)
-}
-
-/// Writes a CA, and the key and certificate of `CN=app` for both broker and client.
-fn write_certificates(dir: &Path) -> Result<(), Box<dyn std::error::Error>> {
-    let mut params = CertificateParams::default();
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
-    fs::write(dir.join("ca.pem"), ca.pem())?;
-    let (mut params, key) =
-        (CertificateParams::new(["127.0.0.1".to_owned()])?, KeyPair::generate()?);
-    params.distinguished_name.push(DnType::CommonName, "app");
-    Ok(fs::write(dir.join("app.pem"), key.serialize_pem() + &params.signed_by(&key, &ca)?.pem())?)
 }
 
 fn tls(dir: &Path, has_certificate: bool) -> TlsDialer {

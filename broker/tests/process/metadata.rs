@@ -6,50 +6,28 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, thread};
 
 use barnabas_metadata::record::FeatureLevelRecord;
 use barnabas_metadata_log::write_bootstrap;
 use barnabas_storage::RealDisk;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::api_versions::ApiVersionsRequest;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
-use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponse};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::configs::Client;
-use crate::support::http;
 use crate::support::ports::reserved_address;
 use crate::support::process::{BINARY, CLUSTER, PROBES, Process, broker};
+use crate::support::{eventually, http};
 use crate::{expect_failure, output, properties};
 
+/// Generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 const LOG: &str = "__cluster_metadata-0";
 const FIRST_SEGMENT: &str = "00000000000000000000.log";
 
-fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < Duration::from_secs(60), "timed out: {what}");
-        thread::sleep(Duration::from_millis(20));
-    }
-}
-
 fn create(node: &Process, name: &str) {
-    let topic = CreatableTopic {
-        name: name.to_owned(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, validate_only: false };
-    assert_eq!(Client::new(node).call(&request).topics[0].error_code, ErrorCode::NONE);
-}
-
-fn metadata(node: &Process) -> MetadataResponse {
-    Client::new(node).call(&MetadataRequest { topics: None, ..MetadataRequest::default() })
+    assert_eq!(node.client().create_with(name, 1), ErrorCode::NONE);
 }
 
 fn start_failure(data: &Path) -> String {
@@ -109,7 +87,7 @@ fn missing_snapshot_prevents_startup() {
     ];
     let mut node = Process::dev_with(&data, &short);
     create(&node, "kept");
-    eventually("retention", || !data.join(LOG).join(FIRST_SEGMENT).exists());
+    eventually(TIMEOUT, || !data.join(LOG).join(FIRST_SEGMENT).exists());
     assert_eq!(node.terminate(), Some(0));
     for entry in fs::read_dir(data.join(LOG)).expect("path should exist") {
         let path = entry.expect("read should succeed").path();
@@ -147,7 +125,7 @@ fn corruption_prevents_startup_but_torn_tail_does_not() {
         bytes[name] ^= 1;
         bytes.extend_from_within(..40);
         fs::write(&segment, &bytes).expect("path should be writable");
-        assert_eq!(metadata(&Process::dev(&data)).topics.len(), 2);
+        assert_eq!(Process::dev(&data).client().topics().len(), 2);
     }
 }
 
@@ -223,7 +201,7 @@ fn run_formats_with_release_version() {
     let config = properties(dir.path(), "");
     let mut run = broker(&["run", "--config", &config, "--cluster-id", CLUSTER]);
     let node = Process::spawn(run.env("BARNABAS_RELEASE_VERSION", "4.3").stderr(Stdio::null()));
-    eventually("startup", || dir.path().join("data").join(LOG).join(FIRST_SEGMENT).exists());
+    eventually(TIMEOUT, || dir.path().join("data").join(LOG).join(FIRST_SEGMENT).exists());
     drop(node);
     let levels = ["metadata.version", "share.version"].map(feature_levels(&dir));
     assert_eq!(levels, [Some(30), Some(1)]);
@@ -232,13 +210,7 @@ fn run_formats_with_release_version() {
 /// Starts a formatted node, and returns its finalized levels by name.
 fn feature_levels(dir: &TempDir) -> impl Fn(&str) -> Option<i16> {
     let node = Process::dev(&dir.path().join("data"));
-    let request = ApiVersionsRequest {
-        client_software_name: "test".to_owned(),
-        client_software_version: "1".to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    let features = Client::new(&node).call(&request).finalized_features;
-    move |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level)
+    move |name: &str| node.client().feature_level(name)
 }
 
 #[test]
@@ -249,11 +221,11 @@ fn broker_exits_on_metadata_log_write_failure() {
     let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" \"$@\"";
     limited.args(["-c", script, BINARY]);
     let mut second = second_broker(limited, &dir, address);
-    eventually("two brokers", || metadata(&first).brokers.len() == 2);
+    eventually(TIMEOUT, || first.client().brokers() == 2);
     let mut topics = 0..;
-    eventually("fencing", || {
+    eventually(TIMEOUT, || {
         create(&first, &format!("{:0200}", topics.next().expect("range should be unbounded")));
-        metadata(&first).brokers.len() == 1
+        first.client().brokers() == 1
     });
     let log = log_of(&mut second);
     assert_eq!(second.wait(), Some(1));
@@ -267,16 +239,16 @@ fn fences_broker_while_metadata_is_stalled() {
     let (proxy, is_blocking) = start_proxy(address);
     let first = controller(&dir, address, proxy);
     let mut second = second_broker(broker(&[]), &dir, proxy);
-    eventually("two brokers", || metadata(&first).brokers.len() == 2);
+    eventually(TIMEOUT, || first.client().brokers() == 2);
     is_blocking.store(true, Ordering::Relaxed);
-    eventually("fencing", || metadata(&first).brokers.len() == 1);
+    eventually(TIMEOUT, || first.client().brokers() == 1);
     let probe = second.get("/readyz");
     assert!(probe.starts_with("HTTP/1.1 503") && probe.contains("stalled"), "{probe}");
     create(&first, "meanwhile");
     is_blocking.store(false, Ordering::Relaxed);
-    eventually("readiness", || second.get("/readyz").starts_with("HTTP/1.1 200"));
-    assert_eq!(metadata(&second).topics.len(), 1);
-    eventually("unfencing", || metadata(&first).brokers.len() == 2);
+    eventually(TIMEOUT, || second.get("/readyz").starts_with("HTTP/1.1 200"));
+    assert_eq!(second.client().topics().len(), 1);
+    eventually(TIMEOUT, || first.client().brokers() == 2);
     assert_eq!(second.terminate(), Some(0));
     let log = log_of(&mut second);
     assert!(log.contains("fetches make no progress"), "{log}");
@@ -293,8 +265,8 @@ fn readiness_reports_missing_quorum_peers() {
     let config = properties(dir.path(), &alone);
     let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--no-initial-controllers"];
     let _node = Process::spawn(&mut broker(&run));
-    eventually("the HTTP listener", || TcpStream::connect(http).is_ok());
-    eventually("the cause", || http::get(http, "/readyz").contains("no controller to fetch"));
+    eventually(TIMEOUT, || TcpStream::connect(http).is_ok());
+    eventually(TIMEOUT, || http::get(http, "/readyz").contains("no controller to fetch"));
     assert!(http::get(http, "/readyz").starts_with("HTTP/1.1 503"));
 }
 

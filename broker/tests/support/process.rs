@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::client::Client;
 use super::http;
 
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_barnabas-broker");
@@ -92,6 +93,10 @@ impl Process {
     /// The address of the developer page.
     pub(crate) fn page(&self) -> Option<SocketAddr> {
         self.address("Topics, records and groups: http://")
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        Client::connect(self.kafka()).expect("connect should succeed")
     }
 
     /// Requests a probe or the metrics, and returns the raw response.

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::fixture::{Fixture, Http, Response};
 use crate::TIMEOUT;
 use crate::acls::grant;
-use crate::nodes::eventually;
+use crate::support::eventually;
 
 const GROUP: i8 = 3;
 const READ: i8 = 3;

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::fixture::{Fixture, Http};
 use crate::TIMEOUT;
-use crate::nodes::eventually;
+use crate::support::eventually;
 
 #[test]
 fn instances_work_through_random_brokers() {

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::fixture::{Fixture, proxy_port};
 use crate::TIMEOUT;
-use crate::nodes::eventually;
+use crate::support::eventually;
 
 const RECORDS: i64 = 400;
 

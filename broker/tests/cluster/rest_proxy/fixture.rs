@@ -5,16 +5,15 @@ use std::net::TcpStream;
 use std::ops::Range;
 
 use barnabas_runtime::machine;
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
 use crate::acls::settings_with_users;
-use crate::nodes::{TestCluster, eventually};
-use crate::tls::write_certificates;
+use crate::nodes::TestCluster;
+use crate::support::tls::write_certificates;
+use crate::support::{eventually, poll, requests};
 
 const SETTINGS: &str = "rest.proxy.listener=PLAINTEXT://127.0.0.1:0\n\
     schema.registry.listener=PLAINTEXT://127.0.0.1:0\n\
@@ -30,7 +29,7 @@ pub(super) struct Fixture {
 impl Fixture {
     pub(super) fn start(extra: &str) -> Self {
         let dir = TempDir::new().unwrap();
-        write_certificates(dir.path());
+        write_certificates(dir.path(), "node");
         let settings = format!("{}{SETTINGS}{extra}", settings_with_users(dir.path()));
         let nodes = TestCluster::with_user("node", &settings);
         let ports = (0..3).map(|id| proxy_port(&nodes, id)).collect();
@@ -38,15 +37,7 @@ impl Fixture {
     }
 
     pub(super) fn create_topic(&self, name: &str, num_partitions: i32) {
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            num_partitions,
-            replication_factor: 3,
-            ..CreatableTopic::default()
-        };
-        let request =
-            CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, validate_only: false };
-        assert_eq!(self.nodes.client(0).call(7, &request).topics[0].error_code, ErrorCode::NONE);
+        self.nodes.client(0).create_all([requests::topic(name, num_partitions, 3, &[])]);
         for id in 0..3 {
             eventually(TIMEOUT, || self.nodes.client(id).leader(name).is_some());
         }
@@ -54,14 +45,12 @@ impl Fixture {
 }
 
 pub(super) fn proxy_port(nodes: &TestCluster, id: i32) -> u16 {
-    let find = || {
+    poll(TIMEOUT, || {
         let log = nodes.stderr(id);
         let line =
             log.lines().find(|it| it.contains("serving HTTP") && it.contains("rest-proxy"))?;
         line.split_once("127.0.0.1:")?.1.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
-    };
-    eventually(TIMEOUT, || find().is_some());
-    find().unwrap()
+    })
 }
 
 #[derive(Clone)]

@@ -5,12 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use barnabas_records::{BatchOptions, Batches};
-use barnabas_wire::api::OffsetCommitRequest;
-use barnabas_wire::api::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
-};
-use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 use serde_json::Value;
@@ -18,13 +12,12 @@ use tempfile::TempDir;
 
 use crate::TIMEOUT;
 use crate::acls::settings_with_users;
-use crate::client::Client;
-use crate::groups::coordinator;
-use crate::nodes::{TestCluster, eventually};
+use crate::nodes::TestCluster;
 use crate::schema_registry::http;
+use crate::support::client::Client;
 use crate::support::ports::reserved_address;
-use crate::tiered_replicas::offset;
-use crate::tls::write_certificates;
+use crate::support::tls::write_certificates;
+use crate::support::{eventually, now_ms, poll, requests};
 use crate::validation::fixture::request;
 
 pub(super) const NEW_CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
@@ -39,7 +32,7 @@ pub(super) struct Fixture {
 /// The directory of the certificates, the backup key and one bucket per cluster id.
 pub(super) fn shared_dir() -> TempDir {
     let dir = TempDir::new().expect("temp dir should be created");
-    write_certificates(dir.path());
+    write_certificates(dir.path(), "node");
     fs::write(dir.path().join("key"), [b'k'; 32]).expect("path should be writable");
     dir
 }
@@ -104,35 +97,22 @@ impl Fixture {
 
     /// Waits for a backup that starts after this call.
     pub(super) fn await_backup(&self) {
-        let now = std::time::UNIX_EPOCH.elapsed().expect("clock should be set").as_millis() as i64;
+        let now = now_ms();
         let started = |id| self.status(id, "/backup")["lastComplete"]["startedMs"].as_i64();
         eventually(TIMEOUT, || (1..3).any(|id| started(id) > Some(now)));
     }
 
     pub(super) fn create(&self, name: &str, configs: &[(&str, &str)]) {
-        let config = |&(name, value): &(&str, &str)| CreatableTopicConfig {
-            name: name.into(),
-            value: Some(value.into()),
-        };
-        let configs = configs.iter().chain(&[("internal.segment.bytes", "2500")]);
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            num_partitions: 1,
-            replication_factor: 2,
-            configs: configs.map(config).collect(),
-            ..CreatableTopic::default()
-        };
+        let configs = [configs, &[("internal.segment.bytes", "2500")]].concat();
         eventually(TIMEOUT, || self.nodes.client(1).brokers() == 2);
-        assert_eq!(create(&mut self.nodes.client(1), topic), ErrorCode::NONE);
+        self.nodes.client(1).create_all([requests::topic(name, 1, 2, &configs)]);
     }
 
     pub(super) fn leader(&self, topic: &str) -> Client {
-        let mut leader = None;
-        eventually(TIMEOUT, || {
-            leader = self.nodes.client(1).leader(topic).map(|id| self.nodes.client(id));
-            leader.as_mut().is_some_and(|client| offset(client, topic, -1) >= 0)
-        });
-        leader.expect("partition should have a leader")
+        poll(TIMEOUT, || {
+            let mut leader = self.nodes.client(self.nodes.client(1).leader(topic)?);
+            (leader.offset(topic, -1) >= 0).then_some(leader)
+        })
     }
 
     /// Returns the record's offset.
@@ -147,10 +127,10 @@ impl Fixture {
     /// The log start offset and all batches.
     pub(super) fn content(&self, topic: &str) -> (i64, Vec<Bytes>) {
         let mut leader = self.leader(topic);
-        let (start, end) = (offset(&mut leader, topic, -2), offset(&mut leader, topic, -1));
+        let (start, end) = (leader.offset(topic, -2), leader.offset(topic, -1));
         let (mut next, mut batches) = (start, Vec::new());
         eventually(TIMEOUT, || {
-            if let Some(Records::Inline(bytes)) = fetch(&mut leader, topic, next, 0).records {
+            if let Some(Records::Inline(bytes)) = leader.fetch(topic, next, 0).records {
                 for batch in Batches::new(bytes).map_while(Result::ok) {
                     next = batch.header.next_offset();
                     batches.push(batch.bytes().clone());
@@ -162,35 +142,13 @@ impl Fixture {
     }
 }
 
-pub(super) fn create(client: &mut Client, topic: CreatableTopic) -> ErrorCode {
-    let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
-    client.call(7, &request).topics[0].error_code
-}
-
-pub(super) fn fetch(
-    client: &mut Client,
-    topic: &str,
-    fetch_offset: i64,
-    isolation_level: i8,
-) -> PartitionData {
-    let partitions =
-        vec![FetchPartition { fetch_offset, partition_max_bytes: 1 << 20, ..Default::default() }];
-    let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
-    let request = FetchRequest { topics, isolation_level, ..Default::default() };
-    client.call(12, &request).responses.remove(0).partitions.remove(0)
-}
-
 /// Commits offset 3 of `t-0`.
 pub(super) fn commit(cluster: &Fixture) {
     let mut client = cluster.nodes.client(1);
-    let partitions =
-        vec![OffsetCommitRequestPartition { committed_offset: 3, ..Default::default() }];
-    let topic = OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() };
-    let commit =
-        OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
     eventually(TIMEOUT, || {
-        let response = coordinator(&mut client).map(|id| cluster.nodes.client(id).call(9, &commit));
-        response.is_some_and(|it| it.topics[0].partitions[0].error_code == ErrorCode::NONE)
+        let response =
+            client.coordinator("g").map(|id| cluster.nodes.client(id).commit("g", "t", 3));
+        response.is_some_and(|it| it.expect("response should arrive") == ErrorCode::NONE)
     });
 }
 

@@ -6,21 +6,20 @@ use std::path::Path;
 use barnabas_backup::{Catalog, catalog_key};
 use barnabas_backup_store::{BackupReader, Depth, verify_generation};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
-use barnabas_records::{BatchOptions, ProducerFields};
+use barnabas_records::BatchOptions;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::UpdateFeaturesRequest;
-use barnabas_wire::api::create_topics::{CreatableReplicaAssignment, CreatableTopic};
+use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
 
-use super::fixture::{Fixture, NEW_CLUSTER, commit, create, fetch, files, shared_dir};
+use super::fixture::{Fixture, NEW_CLUSTER, commit, files, shared_dir};
 use crate::TIMEOUT;
 use crate::groups::committed;
-use crate::nodes::eventually;
 use crate::support::process::CLUSTER;
-use crate::tiered_replicas::delete_records;
+use crate::support::{eventually, requests};
 use crate::validation::fixture::request;
 
 const ERASED: &[u8] = b"erased";
@@ -87,7 +86,7 @@ fn deleted_records_leave_shared_pack() {
     let is_stored =
         || files(&source).values().any(|it| it.windows(ERASED.len()).any(|it| it == ERASED));
     assert!(is_stored());
-    delete_records(&mut cluster.leader("t"), "t", 1);
+    cluster.leader("t").delete_records("t", 1);
     eventually(TIMEOUT, || !is_stored());
     drop(cluster);
 
@@ -126,7 +125,7 @@ fn restores_generations_from_before_and_after_format_upgrade() {
             restore_from: format!("t@{}", catalog.latest().unwrap().generation),
             ..CreatableTopic::default()
         };
-        assert_eq!(create(&mut cluster.nodes.client(1), topic), ErrorCode::NONE);
+        cluster.nodes.client(1).create_all([topic]);
         assert_eq!(cluster.content(name), expected);
     }
 }
@@ -136,8 +135,7 @@ fn lost_pack_with_abort_marker_exposes_no_aborted_record() {
     let dir = shared_dir();
     let old = Fixture::start(dir.path(), CLUSTER, "");
     create_on(&old, 1, 1);
-    let producer = ProducerFields { id: 9, epoch: 0, base_sequence: 0 };
-    old.produce("t", BatchOptions { producer, transactional: true, ..Default::default() });
+    old.produce("t", requests::transactional(9, 0));
     old.await_backup();
     let topics = vec![WritableTxnMarkerTopic { name: "t".into(), partition_indexes: vec![0] }];
     let markers = vec![WritableTxnMarker { producer_id: 9, topics, ..Default::default() }];
@@ -165,7 +163,7 @@ fn lost_pack_with_abort_marker_exposes_no_aborted_record() {
     expected.drain(1..3);
     assert_eq!(new.content("t"), (0, expected));
     eventually(TIMEOUT, || {
-        let aborted = fetch(&mut new.leader("t"), "t", 0, 1).aborted_transactions;
+        let aborted = new.leader("t").fetch("t", 0, 1).aborted_transactions;
         aborted.unwrap_or_default().iter().any(|it| it.producer_id == 9)
     });
 }
@@ -193,17 +191,9 @@ fn back_up_small_partitions(cluster: &Fixture) {
 
 /// Creates the topic `t` with all its partitions on one broker.
 fn create_on(cluster: &Fixture, broker: i32, partitions: i32) {
-    let assign =
-        |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![broker] };
-    let topic = CreatableTopic {
-        name: "t".to_owned(),
-        num_partitions: -1,
-        replication_factor: -1,
-        assignments: (0..partitions).map(assign).collect(),
-        ..CreatableTopic::default()
-    };
+    let topic = requests::assigned_topic("t", partitions, &[broker], &[]);
     eventually(TIMEOUT, || cluster.nodes.client(1).brokers() == 2);
-    assert_eq!(create(&mut cluster.nodes.client(1), topic), ErrorCode::NONE);
+    cluster.nodes.client(1).create_all([topic]);
 }
 
 fn catalog(dir: &Path) -> Catalog {

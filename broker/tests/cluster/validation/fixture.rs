@@ -1,23 +1,15 @@
 //! A cluster in which validated topics and `_schemas` are on different brokers.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
-};
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
-use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
-use barnabas_wire::api::produce::{
-    PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
-};
+use barnabas_wire::api::produce::{PartitionProduceResponse, ProduceRequest};
+use barnabas_wire::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
 use crate::TIMEOUT;
-use crate::nodes::{TestCluster, eventually};
-use crate::support::http;
+use crate::nodes::TestCluster;
 use crate::support::ports::reserved_address;
+use crate::support::{eventually, http, now_ms, requests};
 
 const TRANSACTIONAL_ID: &str = "validated";
 /// The last version with topic names, and the first that adds partitions to transactions.
@@ -38,17 +30,13 @@ impl Fixture {
     pub(super) fn start() -> Self {
         let nodes = TestCluster::start("transaction.state.log.num.partitions=1\n");
         let validated = |mode| {
-            topic(
-                mode,
-                LEADER,
-                &[("value.schema.validation", "payload"), ("schema.validation.mode", mode)],
-            )
+            let configs =
+                [("value.schema.validation", "payload"), ("schema.validation.mode", mode)];
+            requests::assigned_topic(mode, 1, &[LEADER], &configs)
         };
-        let schemas = topic("_schemas", REGISTRY, &[("cleanup.policy", "compact")]);
-        let topics = vec![schemas, validated("enforce"), validated("report")];
-        let request = CreateTopicsRequest { topics, timeout_ms: 30_000, validate_only: false };
-        let created = nodes.client(LEADER).call(7, &request).topics;
-        assert!(created.iter().all(|topic| topic.error_code == ErrorCode::NONE), "{created:?}");
+        let compact = [("cleanup.policy", "compact")];
+        let schemas = requests::assigned_topic("_schemas", 1, &[REGISTRY], &compact);
+        nodes.client(LEADER).create_all([schemas, validated("enforce"), validated("report")]);
         let ports = || [(); 2].map(|()| reserved_address().port());
         let fixture = Self { nodes, registry_ports: ports(), metrics_ports: ports() };
         fixture.wait_for_topics();
@@ -96,11 +84,7 @@ impl Fixture {
     }
 
     pub(super) fn transactional_producer(&self) -> ProducerFields {
-        let request = InitProducerIdRequest {
-            transactional_id: Some(TRANSACTIONAL_ID.to_owned()),
-            transaction_timeout_ms: 60_000,
-            ..InitProducerIdRequest::default()
-        };
+        let request = requests::init_producer_id(TRANSACTIONAL_ID, 60_000);
         // The lookup creates the transaction log.
         let lookup = FindCoordinatorRequest {
             key: TRANSACTIONAL_ID.to_owned(),
@@ -154,40 +138,14 @@ pub(crate) fn request(
     options: BatchOptions,
     values: &[Option<&[u8]>],
 ) -> ProduceRequest {
-    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
+    let now_ms = now_ms();
     let mut batch = BatchBuilder::new(options);
     for value in values {
         batch.append(now_ms, Some(b"key"), *value);
     }
-    let partition_data =
-        vec![PartitionProduceData { index: 0, records: Some(batch.build().to_bytes()) }];
     ProduceRequest {
         transactional_id: options.transactional.then(|| TRANSACTIONAL_ID.to_owned()),
-        acks: -1,
-        timeout_ms: 30_000,
-        topic_data: vec![TopicProduceData {
-            name: topic.to_owned(),
-            partition_data,
-            ..Default::default()
-        }],
-    }
-}
-
-fn topic(name: &str, broker: i32, configs: &[(&str, &str)]) -> CreatableTopic {
-    let config = |&(name, value): &(&str, &str)| CreatableTopicConfig {
-        name: name.into(),
-        value: Some(value.into()),
-    };
-    CreatableTopic {
-        name: name.to_owned(),
-        num_partitions: -1,
-        replication_factor: -1,
-        assignments: vec![CreatableReplicaAssignment {
-            partition_index: 0,
-            broker_ids: vec![broker],
-        }],
-        configs: configs.iter().map(config).collect(),
-        ..CreatableTopic::default()
+        ..requests::produce(topic, Uuid::ZERO, 0, batch.build().to_bytes())
     }
 }
 

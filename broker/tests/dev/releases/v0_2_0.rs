@@ -11,7 +11,6 @@
 //! * a SCRAM credential, an ACL and a quota for `alice`
 
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::consumer_group_describe::ConsumerGroupDescribeRequest;
 use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use barnabas_wire::api::describe_client_quotas::DescribeClientQuotasRequest;
@@ -20,10 +19,12 @@ use barnabas_wire::api::describe_share_group_offsets::{
     DescribeShareGroupOffsetsResponse,
 };
 use barnabas_wire::api::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
-use barnabas_wire::api::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use barnabas_wire::api::init_producer_id::InitProducerIdResponse;
 
 use super::{KEEP_OFFSETS, assert_orders_and_offsets, fetch, unpack, values};
-use crate::Broker;
+use crate::start;
+use crate::support::client::Client;
+use crate::support::requests;
 
 const ARCHIVE: &[u8] = include_bytes!("../release-52bb32e.tar.gz");
 const TOPIC_ID: &str = "6wtbeyY_RWa9OubeDLAaaw";
@@ -53,48 +54,44 @@ fn assert_intact(name: &str) {
     unpack(ARCHIVE, dir.path());
     // The second start reads what this release wrote.
     for _ in 0..2 {
-        let mut broker = Broker::start_with(&dir.path().join(name), &[], &SETTINGS);
-        assert_transactions(&broker);
-        assert_orders_and_offsets(&broker, TOPIC_ID);
-        assert_eq!(values(&broker, "state", 0), ["new", "null", "last"]);
-        assert_groups(&broker);
-        assert_user(&broker);
-        assert_feature_levels(&broker);
-        assert_eq!(broker.process.terminate(), Some(0));
+        let (mut broker, mut client) = start(&dir.path().join(name), &[], &SETTINGS);
+        assert_transactions(&mut client);
+        assert_orders_and_offsets(&mut client, TOPIC_ID);
+        assert_eq!(values(&mut client, "state", 0), ["new", "null", "last"]);
+        assert_groups(&mut client);
+        assert_user(&mut client);
+        assert_feature_levels(&mut client);
+        assert_eq!(broker.terminate(), Some(0));
     }
 }
 
 /// The open transaction is aborted, by its timeout or by the next instance of its producer.
-fn assert_transactions(broker: &Broker) {
-    let request = InitProducerIdRequest {
-        transactional_id: Some("bookkeeper".into()),
-        transaction_timeout_ms: 60_000,
-        ..InitProducerIdRequest::default()
-    };
+fn assert_transactions(client: &mut Client) {
+    let request = requests::init_producer_id("bookkeeper", 60_000);
     let error = |response: &InitProducerIdResponse| match response.error_code {
         ErrorCode::CONCURRENT_TRANSACTIONS => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
         other => other,
     };
-    assert_eq!(broker.call_with_retry(&request, error).error_code, ErrorCode::NONE);
-    assert_eq!(values(broker, "ledger", 0), ["committed", "aborted", "open"]);
+    assert_eq!(client.call_with_retry(&request, error).error_code, ErrorCode::NONE);
+    assert_eq!(values(client, "ledger", 0), ["committed", "aborted", "open"]);
     // Each record is followed by its marker.
     for offset in [2, 4] {
-        let aborted = fetch(broker, "ledger", 0, offset)
+        let aborted = fetch(client, "ledger", 0, offset)
             .aborted_transactions
             .expect("response should list aborted transactions");
         assert!(aborted.iter().any(|it| it.first_offset == offset), "{aborted:?}");
     }
-    let aborted = fetch(broker, "ledger", 0, 0).aborted_transactions.unwrap_or_default();
+    let aborted = fetch(client, "ledger", 0, 0).aborted_transactions.unwrap_or_default();
     assert!(aborted.iter().all(|it| it.first_offset != 0), "{aborted:?}");
 }
 
-fn assert_groups(broker: &Broker) {
+fn assert_groups(client: &mut Client) {
     let request = ConsumerGroupDescribeRequest {
         group_ids: vec!["billing".into()],
         ..ConsumerGroupDescribeRequest::default()
     };
     let group =
-        broker.call_with_retry(&request, |response| response.groups[0].error_code).groups.remove(0);
+        client.call_with_retry(&request, |response| response.groups[0].error_code).groups.remove(0);
     assert_eq!((group.error_code, group.group_state.as_str()), (ErrorCode::NONE, "Empty"));
 
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: "workers".into(), topics: None };
@@ -104,7 +101,7 @@ fn assert_groups(broker: &Broker) {
         let mut errors = partitions.map(|partition| partition.error_code);
         errors.find(|error| *error != ErrorCode::NONE).unwrap_or(response.groups[0].error_code)
     };
-    let topic = broker.call_with_retry(&request, error).groups.remove(0).topics.remove(0);
+    let topic = client.call_with_retry(&request, error).groups.remove(0).topics.remove(0);
     assert_eq!((topic.topic_name.as_str(), topic.partitions.len()), ("orders", 2));
     // All records were acknowledged; the start offset had not been advanced yet.
     for partition in &topic.partitions {
@@ -112,8 +109,9 @@ fn assert_groups(broker: &Broker) {
     }
 }
 
-fn assert_user(broker: &Broker) {
-    let user = broker.call(&DescribeUserScramCredentialsRequest { users: None }).results.remove(0);
+fn assert_user(client: &mut Client) {
+    let user =
+        client.call_latest(&DescribeUserScramCredentialsRequest { users: None }).results.remove(0);
     let credential = &user.credential_infos[0];
     assert_eq!(user.user, "alice");
     assert_eq!((credential.mechanism, credential.iterations), (SCRAM_SHA_512, 8192));
@@ -127,13 +125,13 @@ fn assert_user(broker: &Broker) {
         operation: ANY,
         permission_type: ANY,
     };
-    let resource = broker.call(&all).resources.remove(0);
+    let resource = client.call_latest(&all).resources.remove(0);
     let acl = &resource.acls[0];
     assert_eq!((resource.resource_name.as_str(), acl.principal.as_str()), ("orders", "User:alice"));
     assert_eq!((acl.operation, acl.permission_type), (READ, ALLOW));
 
-    let quotas = broker
-        .call(&DescribeClientQuotasRequest::default())
+    let quotas = client
+        .call_latest(&DescribeClientQuotasRequest::default())
         .entries
         .expect("response should have entries");
     assert_eq!(quotas[0].entity[0].entity_name.as_deref(), Some("alice"));
@@ -142,15 +140,8 @@ fn assert_user(broker: &Broker) {
 }
 
 /// Higher levels would rule out a rollback.
-fn assert_feature_levels(broker: &Broker) {
-    let request = ApiVersionsRequest {
-        client_software_name: "test".to_owned(),
-        client_software_version: "1".to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    let features = broker.call(&request).finalized_features;
-    let level =
-        |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level);
-    assert_eq!(["metadata.version", "share.version"].map(level), [Some(30), Some(1)]);
+fn assert_feature_levels(client: &mut Client) {
+    let mut level = |name: &str| client.feature_level(name);
+    assert_eq!(["metadata.version", "share.version"].map(&mut level), [Some(30), Some(1)]);
     assert_eq!(level("barnabas.format.version"), None);
 }

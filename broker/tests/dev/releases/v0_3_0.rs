@@ -8,16 +8,13 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreateTopicsRequest};
-use barnabas_wire::api::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
+use barnabas_wire::api::create_topics::CreatableTopic;
 
 use super::{KEEP_OFFSETS, assert_orders_and_offsets, unpack, values};
-use crate::support::http;
+use crate::support::client::Client;
 use crate::support::process::Process;
-use crate::{Broker, TIMEOUT};
+use crate::support::{http, requests};
+use crate::{TIMEOUT, start};
 
 const ARCHIVE: &[u8] = include_bytes!("../release-3374f4d.tar.gz");
 const TOPIC_ID: &str = "hR4o1EhzQ--SABbIYjApcA";
@@ -29,37 +26,27 @@ fn reads_logs_schemas_tiered_segments_and_backups() {
     unpack(ARCHIVE, dir.path());
     // The second start reads what this release wrote.
     for copy in ["first", "second"] {
-        let mut broker = Broker::start_with(&dir.path().join("data"), &FLAGS, &[KEEP_OFFSETS]);
-        assert_history(&broker, "history");
-        assert_orders_and_offsets(&broker, TOPIC_ID);
-        assert_schema(&broker.process);
-        restore_history(&broker, copy);
-        assert_history(&broker, copy);
-        assert_eq!(broker.process.terminate(), Some(0));
+        let (mut broker, mut client) = start(&dir.path().join("data"), &FLAGS, &[KEEP_OFFSETS]);
+        assert_history(&mut client, "history");
+        assert_orders_and_offsets(&mut client, TOPIC_ID);
+        assert_schema(&broker);
+        restore_history(&mut client, copy);
+        assert_history(&mut client, copy);
+        assert_eq!(broker.terminate(), Some(0));
     }
 }
 
-fn assert_history(broker: &Broker, name: &str) {
-    let earliest = ListOffsetsPartition { timestamp: -2, ..ListOffsetsPartition::default() };
-    let topics = vec![ListOffsetsTopic { name: name.to_owned(), partitions: vec![earliest] }];
-    let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
-    let response = broker.call_with_retry(&request, |it| it.topics[0].partitions[0].error_code);
+fn assert_history(client: &mut Client, name: &str) {
+    let request = requests::list_offsets(name, -2);
+    let response = client.call_with_retry(&request, |it| it.topics[0].partitions[0].error_code);
     assert_eq!(response.topics[0].partitions[0].offset, 0, "{name}");
-    let is_equal = values(broker, name, 0) == ["a", "b", "c"].map(|it| it.repeat(600_000));
+    let is_equal = values(client, name, 0) == ["a", "b", "c"].map(|it| it.repeat(600_000));
     assert!(is_equal, "{name} has wrong records");
 }
 
-fn restore_history(broker: &Broker, name: &str) {
-    let topic = CreatableTopic {
-        name: name.to_owned(),
-        num_partitions: 0,
-        replication_factor: -1,
-        restore_from: "history@1".to_owned(),
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
-    let created = broker.call(&request).topics.remove(0);
-    assert_eq!(created.error_code, ErrorCode::NONE, "{created:?}");
+fn restore_history(client: &mut Client, name: &str) {
+    let restore_from = "history@1".to_owned();
+    client.create_all([CreatableTopic { restore_from, ..requests::topic(name, 0, -1, &[]) }]);
 }
 
 fn assert_schema(broker: &Process) {

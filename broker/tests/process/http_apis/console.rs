@@ -12,7 +12,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
 use super::{start_secured, tls};
-use crate::configs::Client;
 use crate::support::ports::reserved_address;
 use crate::support::process::CLUSTER;
 use crate::{expect_failure, output, properties};
@@ -95,7 +94,7 @@ async fn acts_as_user_until_sign_out() {
         key.display()
     );
     let (mut dev, _) = start_secured(dir.path(), "SASL_SSL", &settings);
-    assert_eq!(Client::new(&dev).grant("User:ann", "orders"), ErrorCode::NONE);
+    assert_eq!(dev.client().grant("User:ann", "orders"), ErrorCode::NONE);
     let mut browser =
         Browser { dialer: tls(dir.path(), false), port: address.port(), cookie: String::new() };
     browser.wait_for(401, "GET /api/cluster", "").await;
