@@ -120,7 +120,7 @@ impl Io for SystemIo {
     ) -> BoxFuture<'a, Result<(), ProbeError>> {
         match kind {
             ProbeKind::Records { broker, partition, bytes } => {
-                Box::pin(broker.round_trip((PROBE_TOPIC, partition), bytes))
+                Box::pin(broker.round_trip(PROBE_TOPIC, partition, bytes))
             }
             ProbeKind::Listener { has_tls } => Box::pin(check_listener(address, has_tls)),
         }

@@ -127,7 +127,8 @@ impl LagClient {
         selects: impl Fn(&str) -> bool,
         positions: &Positions,
         later: BoxFuture<'_, Option<Positions>>,
-        (target, known_id): (&MirrorTarget, Option<String>),
+        target: &MirrorTarget,
+        known_id: Option<String>,
     ) -> Result<SourceLag, ClientError> {
         let mut metadata = self.0.metadata(None).await?;
         metadata.topics.retain(|name, _| name.len() <= TOPIC_BYTES_MAX && selects(name));

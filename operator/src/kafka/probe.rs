@@ -74,7 +74,8 @@ impl Admin {
     /// Without a `partition`, only checks that the broker responds to a request of that size.
     pub(crate) async fn round_trip(
         &self,
-        (topic, partition): (&str, Option<i32>),
+        topic: &str,
+        partition: Option<i32>,
         bytes: usize,
     ) -> Result<(), ProbeError> {
         let request = produce_request(topic, partition.unwrap_or(i32::MAX), bytes);

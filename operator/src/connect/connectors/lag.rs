@@ -164,10 +164,16 @@ pub(super) fn of_mirror(
                 *copied = Some(topics);
             }
         }
-        let (later, target) = (mirror_positions(&worker, &connector).boxed(), (&target, known_id));
-        Box::pin(source.lag_where(|topic| filter.selects(topic), &positions, later, target))
-            .await
-            .ok()
+        let later = mirror_positions(&worker, &connector).boxed();
+        Box::pin(source.lag_where(
+            |topic| filter.selects(topic),
+            &positions,
+            later,
+            &target,
+            known_id,
+        ))
+        .await
+        .ok()
     };
     Some((name, sample.boxed()))
 }
