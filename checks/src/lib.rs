@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 /// The repository root, from `CARGO_MANIFEST_DIR` at run time, or else at build time. The two
-/// differ if checkouts share a target directory.
+/// differ if the checkout has moved.
 pub fn repository() -> &'static Path {
     static ROOT: OnceLock<PathBuf> = OnceLock::new();
     ROOT.get_or_init(|| {

@@ -277,30 +277,6 @@ fn examples_in_comments_are_text() {
     );
 }
 
-/// Cargo tracks external includes by their compile-time path, which may be in another checkout
-/// if the target directory is shared.
-#[test]
-fn includes_stay_within_crate() {
-    let mut found = Vec::new();
-    for file in rust_files() {
-        let path = repository().join(&file);
-        let package = path.ancestors().find(|dir| dir.join("Cargo.toml").exists()).unwrap();
-        let package = package.canonicalize().unwrap();
-        for text in read(&file).split("include_").skip(1) {
-            let Some(name) = text.split('"').nth(1) else { continue };
-            let included = path.with_file_name(name).canonicalize();
-            if included.is_ok_and(|included| !included.starts_with(&package)) {
-                found.push(format!("{}: {name}", file.display()));
-            }
-        }
-    }
-    assert!(
-        found.is_empty(),
-        "files outside the crate must be read at run time:\n{}",
-        found.join("\n")
-    );
-}
-
 fn rust_files() -> Vec<PathBuf> {
     files("*.rs").unwrap().into_iter().map(PathBuf::from).collect()
 }

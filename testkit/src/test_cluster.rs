@@ -423,8 +423,7 @@ impl LocalCluster {
         Daemon::start("provisioner", &mut command, &self.layout.logs())
     }
 
-    /// Returns a private copy of this executable, because a build in another checkout may replace
-    /// the original.
+    /// Returns a private copy of this executable, because a build may replace the original.
     ///
     /// # Errors
     ///

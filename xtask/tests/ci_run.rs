@@ -1,7 +1,5 @@
 //! Runs `.ci/run` on a repository whose `make test` prints a file and its modification time.
 
-#![expect(clippy::unwrap_used, reason = "test code")]
-
 use std::fs;
 use std::process::Command;
 

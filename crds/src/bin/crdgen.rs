@@ -11,7 +11,6 @@ use kube::ResourceExt;
 
 fn main() -> Result<ExitCode, Box<dyn std::error::Error>> {
     let check = std::env::args().any(|argument| argument == "--check");
-    // Read at run time, because checkouts share cargo's target directory.
     let package =
         std::env::var_os("CARGO_MANIFEST_DIR").ok_or("crdgen must be started with `cargo run`")?;
     let root = Path::new(&package).join("..");

@@ -24,9 +24,11 @@ const SOURCE_STAGES: [&str; 2] = ["plain-cargo", "release-compose"];
 ///
 /// # Errors
 ///
-/// Fails if the process is not root or the Kubernetes binaries are unavailable.
+/// Fails if the process is not root, or a tool or the Kubernetes binaries are unavailable.
 pub(crate) fn check() -> Result<()> {
     test_cluster::ensure_root()?;
+    // For the container engine of `release-compose`.
+    process::require(&[("micromamba", "micromamba"), ("go", "Go")])?;
     binaries::check()
 }
 
