@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test binary uses a part")]
 
 pub(crate) mod client;
+pub(crate) mod dataset;
 pub(crate) mod http;
 pub(crate) mod ports;
 pub(crate) mod process;
