@@ -3,6 +3,7 @@
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
+mod dataset;
 mod page;
 mod releases;
 #[path = "../support/mod.rs"]
