@@ -33,11 +33,11 @@ fn get(dev: &Process, server: &str, path: &str, header: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs the CLI, which Cargo builds only for the whole workspace"]
 fn cli_prints_committed_records() {
     let (dev, _dir) = start();
     let registry = format!("--registry=http://{}", dev.address("Schema Registry").unwrap());
     for topic in topics() {
-        // Cargo builds this binary only if it also tests the CLI's package.
         let mut cli = Command::new(Path::new(BINARY).with_file_name("barnabas"));
         cli.env_clear().args(["consume", &topic.name, "--exit", "--output=json", &registry]);
         cli.arg(format!("--bootstrap={}", dev.kafka()));

@@ -80,7 +80,7 @@ fn membership_survives_broker_crash() {
     drop(broker);
 
     let (_broker, mut client) = start(dir.path(), &[], &[]);
-    assert_eq!(client.committed(GROUP), [42]);
+    assert_eq!(client.committed(GROUP, TOPIC), [42]);
     let heartbeat = requests::heartbeat(GROUP, &joined);
     assert_eq!(client.call_latest(&heartbeat).error_code, ErrorCode::NONE);
     assert_eq!(sync(&mut client, &joined).assignment, joined.member_id);

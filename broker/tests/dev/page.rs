@@ -119,7 +119,7 @@ fn resets_only_idle_group_with_current_preview() {
     page.act("reset-offsets", &forward["plan"]);
     assert!(page.post("reset-offsets", &forward["plan"], 400).contains("have moved"));
     let back = page.act("reset-offsets/preview", &json!({"group": GROUP, "shift": -5}));
-    assert_eq!(client.committed(GROUP), [1]);
+    assert_eq!(client.committed(GROUP, TOPIC), [1]);
     page.act("reset-offsets", &back["plan"]);
-    assert_eq!(client.committed(GROUP), [0]);
+    assert_eq!(client.committed(GROUP, TOPIC), [0]);
 }

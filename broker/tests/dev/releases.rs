@@ -95,7 +95,7 @@ fn assert_orders_and_offsets(client: &mut Client, topic_id: &str) {
     assert_eq!(values(client, TOPIC, 0), ["zero", "one", "two"]);
     assert_eq!(values(client, TOPIC, 1), ["packed"; 20]);
     for group in GROUPS {
-        assert_eq!(client.committed(group), [2], "{group}");
+        assert_eq!(client.committed(group, TOPIC), [2], "{group}");
     }
 }
 

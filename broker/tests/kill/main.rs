@@ -92,7 +92,7 @@ fn acknowledged_records_and_offsets_survive() {
             poll(TIMEOUT, || admin.coordinator("readers"));
         } else {
             check(&mut admin, &acked);
-            let found = admin.committed("readers")[0];
+            let found = admin.committed("readers", TOPIC)[0];
             assert!(found >= committed, "round {round}: offset {found}, not {committed}");
         }
         // A recreated topic must not inherit any state.

@@ -199,11 +199,13 @@ impl Client {
         Ok(self.try_call(9, &request)?.topics[0].partitions[0].error_code)
     }
 
-    /// All committed offsets of a group, once the coordinator has loaded them.
-    pub(crate) fn committed(&mut self, group: &str) -> Vec<i64> {
+    /// All offsets of a group that reads only `topic`, once the coordinator has loaded them.
+    pub(crate) fn committed(&mut self, group: &str, topic: &str) -> Vec<i64> {
         let request = requests::offset_fetch(group, None);
         let response = self.call_with_retry(&request, |response| response.groups[0].error_code);
-        let partitions = response.groups[0].topics.iter().flat_map(|topic| &topic.partitions);
+        let topics = &response.groups[0].topics;
+        assert!(topics.iter().all(|it| it.name == topic), "{topics:?}");
+        let partitions = topics.iter().flat_map(|topic| &topic.partitions);
         partitions.map(|partition| partition.committed_offset).collect()
     }
 
