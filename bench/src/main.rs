@@ -1,4 +1,4 @@
-//! `barnabas-bench`: the benchmarks without the rest of the test harness, which is slow to optimize.
+//! `barnabas-bench`: the benchmarks without the test harness, which is slow to optimize.
 
 use std::process::ExitCode;
 

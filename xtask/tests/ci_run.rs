@@ -5,8 +5,8 @@ use std::process::Command;
 
 use barnabas_testkit::{process, repository};
 
-const SETUP: &str = r#"git init -q clone && cd clone && mkdir .ci && cp "$0" .ci/run && echo 1 >source
-printf 'test:\n\t@cat source; stat -c %%y Makefile\n' >Makefile && git add -A && git commit -qm 1"#;
+const SETUP: &str = r#"git init -q clone; cd clone; mkdir .ci; cp "$0" .ci/run; echo 1 >source
+printf 'test:\n\t@cat source; stat -c %%y Makefile\n' >Makefile; git add -A; git commit -qm 1"#;
 
 #[test]
 fn tests_the_callers_files_and_touches_only_changed_ones() {

@@ -11,6 +11,7 @@ pub(super) mod incremental_alter_configs;
 mod links;
 pub(super) mod list_config_resources;
 mod registry_topic;
+mod resource_id;
 mod tenants;
 mod throttled_replicas;
 mod tls_change;

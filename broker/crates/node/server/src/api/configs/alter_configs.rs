@@ -5,8 +5,9 @@ use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
 
-use super::config_resource::{ResourceId, alter};
+use super::config_resource::alter;
 use super::registry_topic::take_policy_changes;
+use super::resource_id::ResourceId;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;

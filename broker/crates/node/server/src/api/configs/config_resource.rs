@@ -4,24 +4,12 @@ use barnabas_metadata::image::{ConfigResourceType, SIGN_OUTS_RESOURCE};
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::ErrorCode;
 
+use super::resource_id::ResourceId;
 use super::tls_change::ConfigChange;
 use super::{dead_letter_topic, throttled_replicas};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::{ResourceError, no_controller};
-
-/// A config resource as a request names it. The type may be unknown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ResourceId<'a> {
-    pub(super) resource_type: i8,
-    pub(super) name: &'a str,
-}
-
-impl<'a> ResourceId<'a> {
-    pub(super) const fn new(resource_type: i8, name: &'a str) -> Self {
-        Self { resource_type, name }
-    }
-}
 
 /// Authorizes `operation` on a config resource. Unknown types are authorized against the cluster,
 /// so unauthorized clients learn nothing.

@@ -6,7 +6,7 @@ use barnabas_metadata::feature::SHARE_VERSION;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
-use super::config_resource::ResourceId;
+use super::resource_id::ResourceId;
 use super::tls_change::ConfigChange;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;

@@ -21,7 +21,8 @@ use barnabas_wire::api::describe_configs::{
 
 use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
-use super::config_resource::{ResourceId, authorize};
+use super::config_resource::authorize;
+use super::resource_id::ResourceId;
 use super::{links, tenants};
 use crate::access::Operation;
 use crate::api::RequestContext;

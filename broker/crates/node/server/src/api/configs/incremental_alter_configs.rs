@@ -11,9 +11,10 @@ use barnabas_wire::api::incremental_alter_configs::{
 };
 
 use super::broker_loggers::{self, BROKER_LOGGER};
-use super::config_resource::{ResourceId, alter, authorize};
+use super::config_resource::{alter, authorize};
 use super::links;
 use super::registry_topic::take_policy_changes;
+use super::resource_id::ResourceId;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;

@@ -10,7 +10,8 @@ use barnabas_wire::api::describe_configs::{
 };
 use barnabas_wire::api::incremental_alter_configs::AlterConfigsResource;
 
-use super::config_resource::{ResourceId, authorize};
+use super::config_resource::authorize;
+use super::resource_id::ResourceId;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::{ResourceError, no_controller};

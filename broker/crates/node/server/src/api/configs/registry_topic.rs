@@ -3,7 +3,8 @@
 use barnabas_metadata::config::AlterOp;
 use barnabas_metadata::image::ConfigResourceType;
 
-use super::config_resource::{ResourceId, authorize};
+use super::config_resource::authorize;
+use super::resource_id::ResourceId;
 use super::tls_change::ConfigChange;
 use crate::access::Operation;
 use crate::api::RequestContext;

@@ -14,7 +14,8 @@ use barnabas_wire::api::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
 };
 
-use super::config_resource::{ResourceId, authorize};
+use super::config_resource::authorize;
+use super::resource_id::ResourceId;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;

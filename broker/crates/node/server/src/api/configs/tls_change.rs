@@ -7,7 +7,7 @@ use barnabas_net::ListenerRole;
 use barnabas_runtime::machine;
 use barnabas_wire::ErrorCode;
 
-use super::config_resource::ResourceId;
+use super::resource_id::ResourceId;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;

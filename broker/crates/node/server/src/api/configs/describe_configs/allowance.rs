@@ -6,7 +6,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
-use crate::api::configs::config_resource::ResourceId;
+use crate::api::configs::resource_id::ResourceId;
 use crate::api::resource_error::ResourceError;
 
 /// Limit on duplicate resources and on groups and client metrics subscriptions without configs,
