@@ -204,7 +204,9 @@ impl Client {
         let request = requests::offset_fetch(group, None);
         let response = self.call_with_retry(&request, |response| response.groups[0].error_code);
         let topics = &response.groups[0].topics;
-        assert!(topics.iter().all(|it| it.name == topic), "{topics:?}");
+        let known = self.metadata().topics.into_iter().find(|it| it.name.as_deref() == Some(topic));
+        let id = known.map(|it| it.topic_id);
+        assert!(topics.iter().all(|it| Some(it.topic_id) == id), "{topics:?}");
         let partitions = topics.iter().flat_map(|topic| &topic.partitions);
         partitions.map(|partition| partition.committed_offset).collect()
     }
