@@ -1,7 +1,8 @@
 //! Heartbeats carry a tenant's usage to all brokers.
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::tenant::{DEFINITION_KEY, Limit, TENANT_RESOURCE, TENANT_USAGE_RESOURCE};
+use barnabas_metadata::reserved::{TENANT_RESOURCE, TENANT_USAGE_RESOURCE};
+use barnabas_metadata::tenant::{DEFINITION_KEY, Limit};
 use barnabas_metadata::usage::TenantUsage;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};

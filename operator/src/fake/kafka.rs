@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use barnabas_client::cluster::link_wire::{LINK_RESOURCE, LinkCall, parse_change, reply};
+use barnabas_client::cluster::link_wire::{LinkCall, parse_change, reply};
 use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{Link, LinkRequest, LinkStatus};
-use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE, UserOwner};
+use barnabas_metadata::reserved::{LINK_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::tenant::UserOwner;
 use barnabas_wire::api::api_versions::ApiVersionsResponse;
 use barnabas_wire::api::{
     alter_client_quotas as alter_quotas, alter_user_scram_credentials as alter_scram, create_acls,

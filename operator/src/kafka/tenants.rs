@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::tenant::{DEFINITION_KEY, TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant};
+use barnabas_metadata::reserved::{TENANT_RESOURCE, TENANT_USAGE_RESOURCE};
+use barnabas_metadata::tenant::{DEFINITION_KEY, Tenant};
 use barnabas_metadata::usage::TenantUsage;
 
 use super::{Admin, ConfigChange, Error, ResultsByName};

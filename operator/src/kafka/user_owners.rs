@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::tenant::{USER_OWNERS_RESOURCE, UserOwner};
+use barnabas_metadata::reserved::USER_OWNERS_RESOURCE;
+use barnabas_metadata::tenant::UserOwner;
 use barnabas_wire::ErrorCode;
 
 use super::{Admin, ConfigChange, Error};

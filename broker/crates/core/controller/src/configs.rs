@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 
 use barnabas_metadata::config::{self, AlterOp, ClientMetricsConfig, Layers, Scope};
 use barnabas_metadata::image::{
-    ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs, SIGN_OUTS_RESOURCE,
+    ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs,
 };
 use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
-use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResourceResponse as LegacyResult, AlterConfigsResponse,

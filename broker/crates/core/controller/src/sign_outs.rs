@@ -42,7 +42,8 @@ impl Controller {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata::image::{Image, SIGN_OUTS_RESOURCE};
+    use barnabas_metadata::image::Image;
+    use barnabas_metadata::reserved::SIGN_OUTS_RESOURCE;
 
     use super::*;
     use crate::tests::Cluster;

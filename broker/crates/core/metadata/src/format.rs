@@ -3,19 +3,14 @@
 //! Clients see feature levels. They are stored as configs, because Apache Kafka cannot run a
 //! cluster that has finalized a feature unknown to it.
 
-use crate::feature::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
-use crate::image::{BrokerImage, ConfigResource, ConfigResourceType, ControllerImage, Image};
-use crate::record::{ConfigRecord, MetadataRecord};
+use crate::feature::MetadataVersion;
+use crate::image::{ConfigResource, ConfigResourceType, Image};
+use crate::record::MetadataRecord;
+use crate::reserved::{self, EXTENSIONS_FEATURE, FORMAT_FEATURE, LEVELS_RESOURCE, NodeSoftware};
 
-/// The feature that gates what Apache Kafka and Barnabas 0.3.0 would not enforce: tenants.
-pub const EXTENSIONS_FEATURE: &str = "barnabas.extensions.version";
 /// The name, lowest level and highest level of each feature that only Barnabas has.
 pub const OWN_FEATURES: [(&str, i16, i16); 2] =
     [(FormatVersion::FEATURE, 0, FormatVersion::LATEST.level()), (EXTENSIONS_FEATURE, 0, 1)];
-
-/// A node id that no node can have, so clients can neither read nor alter its configs. Kafka's
-/// controller exits on a broker resource whose name is not an integer.
-const RESOURCE: &str = "-4";
 
 /// The formats that nodes may write. Never decreases. Readers accept every version.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +24,7 @@ pub enum FormatVersion {
 
 impl FormatVersion {
     /// The feature name in requests and registrations.
-    pub const FEATURE: &str = "barnabas.format.version";
+    pub const FEATURE: &str = FORMAT_FEATURE;
     /// The highest version of this release.
     pub const LATEST: Self = Self::V0_4;
 
@@ -66,52 +61,6 @@ impl FormatVersion {
     #[must_use]
     pub fn record(self) -> MetadataRecord {
         level_record(Self::FEATURE, self.level())
-    }
-}
-
-/// The software that registered a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeSoftware {
-    /// Barnabas 0.4.0 or later.
-    Barnabas,
-    /// Barnabas 0.1.0 to 0.3.0.
-    EarlyBarnabas,
-    /// Apache Kafka.
-    Kafka,
-    /// The registration lists no `metadata.version`.
-    Unknown,
-}
-
-impl NodeSoftware {
-    /// Recognizes the software by the feature names of its registration, in order. Kafka's list is
-    /// in hash order, and so starts differently from that of Barnabas.
-    #[must_use]
-    pub fn of<'a>(mut features: impl Iterator<Item = &'a String> + Clone) -> Self {
-        if features.clone().any(|name| name == FormatVersion::FEATURE) {
-            Self::Barnabas
-        } else if features.clone().take(2).eq([METADATA_VERSION, KRAFT_VERSION]) {
-            Self::EarlyBarnabas
-        } else if features.any(|name| name == METADATA_VERSION) {
-            Self::Kafka
-        } else {
-            Self::Unknown
-        }
-    }
-}
-
-impl BrokerImage {
-    /// The software that registered the broker.
-    #[must_use]
-    pub fn software(&self) -> NodeSoftware {
-        NodeSoftware::of(self.features.iter().map(|it| &it.name))
-    }
-}
-
-impl ControllerImage {
-    /// The software that registered the controller.
-    #[must_use]
-    pub fn software(&self) -> NodeSoftware {
-        NodeSoftware::of(self.registration.features.iter().map(|it| &it.name))
     }
 }
 
@@ -154,15 +103,10 @@ pub fn extensions_record(level: i16) -> MetadataRecord {
 
 fn stored_level(image: &Image, feature: &str) -> Option<i16> {
     let resource_type = ConfigResourceType::Broker;
-    let resource = ConfigResource { resource_type, name: RESOURCE.to_owned() };
+    let resource = ConfigResource { resource_type, name: LEVELS_RESOURCE.to_owned() };
     image.configs.value(&resource, feature)?.parse().ok()
 }
 
 fn level_record(feature: &str, level: i16) -> MetadataRecord {
-    MetadataRecord::Config(ConfigRecord {
-        resource_type: ConfigResourceType::Broker.value(),
-        resource_name: RESOURCE.to_owned(),
-        name: feature.to_owned(),
-        value: Some(level.to_string()),
-    })
+    reserved::record(LEVELS_RESOURCE, feature, Some(level.to_string()))
 }

@@ -12,17 +12,17 @@ pub mod live;
 pub mod mixed;
 pub mod quota;
 pub mod record;
+pub mod reserved;
 pub mod restore;
 pub mod tenant;
 mod tenant_topics;
 pub mod usage;
 
-pub use format::{
-    EXTENSIONS_FEATURE, FormatVersion, NodeSoftware, OWN_FEATURES, extensions_record,
-};
+pub use format::{FormatVersion, OWN_FEATURES, extensions_record};
 pub use image::Image;
 pub use live::LiveConfig;
 pub use record::MetadataRecord;
+pub use reserved::{EXTENSIONS_FEATURE, NodeSoftware};
 
 /// The topic of the metadata log.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";

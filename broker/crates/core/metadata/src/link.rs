@@ -24,7 +24,7 @@ pub use status::{LinkStatus, PartitionStatus, TopicStatus};
 pub use validation::validate_name;
 
 use crate::image::Image;
-use crate::tenant::digest;
+use crate::reserved::digest;
 
 impl Image {
     /// The link state of a topic, if a link keeps clients from writing to it.

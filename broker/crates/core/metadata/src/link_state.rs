@@ -15,7 +15,7 @@ use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
 use crate::record::MetadataRecord;
-use crate::tenant::{LinkEntry, StoredEntry};
+use crate::reserved::{LinkEntry, StoredEntry};
 
 /// Keeps the JSON of one record below the maximum length of a config value.
 const CUTOVERS_PER_RECORD: usize = 200;

@@ -4,8 +4,9 @@
 use std::fmt;
 
 use crate::config::{Layers, SchemaValidation, TopicConfig};
-use crate::format::{FormatVersion, NodeSoftware};
+use crate::format::FormatVersion;
 use crate::image::{BrokerImage, ConfigResource, Image, ResourceConfigs, TopicImage, is_internal};
+use crate::reserved::NodeSoftware;
 use crate::restore::{ClusterRestore, TopicRestore};
 
 /// Maximum nodes in an error message.

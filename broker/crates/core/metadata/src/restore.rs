@@ -1,7 +1,4 @@
 //! The durable state of restores from a backup.
-//!
-//! The state is stored as configs of broker resources whose names are not node ids. Clients can
-//! neither read nor alter these, and the metadata log needs no record type that Kafka lacks.
 
 use std::collections::BTreeMap;
 
@@ -9,30 +6,19 @@ use barnabas_wire::Uuid;
 
 use crate::format::FormatVersion;
 use crate::image::{ConfigResource, ConfigResourceType, Image, ResourceConfigs};
-use crate::record::{ConfigRecord, MetadataRecord};
+use crate::record::MetadataRecord;
+use crate::reserved::{
+    PLACEMENT_RESOURCE, RESTORE_RESOURCE, RESTORE_WARNING_RESOURCE, TOPIC_RESTORES_RESOURCE,
+    numeric_name, record,
+};
 
 /// The broker config that names the source of a cluster restore.
 pub const SOURCE_CONFIG: &str = "barnabas.restore.url";
 /// The broker config that keeps a restore in [`RestorePhase::Held`].
 pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
-/// The broker resource that a restore copies from its backup's image. Exists if the groups are
-/// placed in `__consumer_offsets` as by release 0.1.0.
-pub const PLACEMENT_RESOURCE: &str = "restore.placement";
 /// How far the leader epochs of a restored or linked partition start above those of its source.
 /// Clients ignore epochs below those they have seen, including later ones of the source.
 pub const LEADER_EPOCH_GAP: i32 = 10_000;
-
-const CLUSTER_RESOURCE: &str = "restore";
-const TOPICS_RESOURCE: &str = "restore.topics";
-const WARNING_RESOURCE: &str = "restore.warning";
-/// Each resource with its name from [`FormatVersion::V0_4`] on. Kafka's controller exits on a
-/// broker resource whose name is not an integer.
-const NUMERIC_NAMES: [(&str, &str); 4] = [
-    (CLUSTER_RESOURCE, "-5"),
-    (TOPICS_RESOURCE, "-6"),
-    (PLACEMENT_RESOURCE, "-7"),
-    (WARNING_RESOURCE, "-8"),
-];
 
 /// The progress of a cluster restore. Never decreases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -111,22 +97,16 @@ pub fn legacy_placement_record() -> MetadataRecord {
     record(PLACEMENT_RESOURCE, "scheme", Some("masked".to_owned()))
 }
 
-/// Whether a broker resource is [`PLACEMENT_RESOURCE`], under either of its names.
-#[must_use]
-pub fn is_placement_resource(name: &str) -> bool {
-    name == PLACEMENT_RESOURCE || numeric_name(PLACEMENT_RESOURCE) == Some(name)
-}
-
 /// The warning that was stored when the cluster restore pinned its backup.
 #[must_use]
 pub fn restore_warning(image: &Image) -> Option<&str> {
-    entries(image, WARNING_RESOURCE)?.get("message").map(String::as_str)
+    entries(image, RESTORE_WARNING_RESOURCE)?.get("message").map(String::as_str)
 }
 
 /// The record that stores the [`restore_warning`].
 #[must_use]
 pub fn warning_record(message: String) -> MetadataRecord {
-    record(WARNING_RESOURCE, "message", Some(message))
+    record(RESTORE_WARNING_RESOURCE, "message", Some(message))
 }
 
 /// Renames the resources in this module's `records` so that Apache Kafka can replay them, unless
@@ -146,12 +126,6 @@ pub fn use_numeric_names(image: &Image, records: &mut [MetadataRecord]) {
     }
 }
 
-/// Whether a broker resource with this name holds the state of a restore.
-#[must_use]
-pub fn is_restore_resource(name: &str) -> bool {
-    NUMERIC_NAMES.iter().any(|(text, numeric)| name == *text || name == *numeric)
-}
-
 impl RestorePhase {
     const STORED: [Self; 5] =
         [Self::Metadata, Self::Held, Self::Serving, Self::Independent, Self::Refused];
@@ -166,14 +140,14 @@ impl RestorePhase {
     /// The phase in the metadata log.
     #[must_use]
     pub fn stored(image: &Image) -> Option<Self> {
-        let name = entries(image, CLUSTER_RESOURCE)?.get("phase")?;
+        let name = entries(image, RESTORE_RESOURCE)?.get("phase")?;
         Self::STORED.into_iter().find(|phase| phase.name() == name)
     }
 
     /// The record that stores this phase.
     #[must_use]
     pub fn record(self) -> MetadataRecord {
-        record(CLUSTER_RESOURCE, "phase", Some(self.name().to_owned()))
+        record(RESTORE_RESOURCE, "phase", Some(self.name().to_owned()))
     }
 
     fn name(self) -> &'static str {
@@ -192,7 +166,7 @@ impl ClusterRestore {
     /// The pinned backup, from [`RestorePhase::Metadata`] on.
     #[must_use]
     pub fn of(image: &Image) -> Option<Self> {
-        let entries = entries(image, CLUSTER_RESOURCE)?;
+        let entries = entries(image, RESTORE_RESOURCE)?;
         Some(Self {
             source_cluster_id: entries.get("source.cluster.id")?.clone(),
             generation: entries.get("generation")?.parse().ok()?,
@@ -210,7 +184,7 @@ impl ClusterRestore {
             ("backup.time.ms", self.backup_time_ms.to_string()),
             ("credentials", self.has_credentials.to_string()),
         ];
-        entries.map(|(name, value)| record(CLUSTER_RESOURCE, name, Some(value))).into()
+        entries.map(|(name, value)| record(RESTORE_RESOURCE, name, Some(value))).into()
     }
 }
 
@@ -223,25 +197,21 @@ impl TopicRestore {
             let (generation, source_topic_id) = (generation.parse().ok()?, source.parse().ok()?);
             Some((topic_id.parse::<Uuid>().ok()?, Self { generation, source_topic_id }))
         };
-        entries(image, TOPICS_RESOURCE).into_iter().flatten().filter_map(parse).collect()
+        entries(image, TOPIC_RESTORES_RESOURCE).into_iter().flatten().filter_map(parse).collect()
     }
 
     /// The record that stores this restore for the new topic.
     #[must_use]
     pub fn record(self, topic_id: Uuid) -> MetadataRecord {
         let value = format!("{} {}", self.generation, self.source_topic_id);
-        record(TOPICS_RESOURCE, &topic_id.to_string(), Some(value))
+        record(TOPIC_RESTORES_RESOURCE, &topic_id.to_string(), Some(value))
     }
 
     /// The record that removes the restore of a topic.
     #[must_use]
     pub fn removal(topic_id: Uuid) -> MetadataRecord {
-        record(TOPICS_RESOURCE, &topic_id.to_string(), None)
+        record(TOPIC_RESTORES_RESOURCE, &topic_id.to_string(), None)
     }
-}
-
-fn numeric_name(resource: &str) -> Option<&'static str> {
-    NUMERIC_NAMES.into_iter().find_map(|(text, numeric)| (text == resource).then_some(numeric))
 }
 
 fn entries<'a>(image: &'a Image, resource: &str) -> Option<&'a ResourceConfigs> {
@@ -252,13 +222,4 @@ fn configs_of<'a>(image: &'a Image, resource: &str) -> Option<&'a ResourceConfig
     let resource_type = ConfigResourceType::Broker;
     let resource = ConfigResource { resource_type, name: resource.to_owned() };
     image.configs.get(&resource).map(AsRef::as_ref)
-}
-
-fn record(resource: &str, name: &str, value: Option<String>) -> MetadataRecord {
-    MetadataRecord::Config(ConfigRecord {
-        resource_type: ConfigResourceType::Broker.value(),
-        resource_name: resource.to_owned(),
-        name: name.to_owned(),
-        value,
-    })
 }

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_metadata::image::is_internal;
+use barnabas_metadata::reserved::is_restored;
 use barnabas_replication::Partition;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{LogError, SliceIndex};
@@ -49,12 +50,12 @@ impl Replica {
 
     fn uses_bucket(&self, core: &Partition) -> bool {
         let settings = self.settings.load();
-        // As in `PartitionImage::is_restored`. A restore downloads compacted and internal topics.
-        let is_linked = core.leader_epoch().0 > core.partition_epoch().0
+        // A restore downloads compacted and internal topics.
+        let depends_on_backup = is_restored(core.leader_epoch().0, core.partition_epoch().0)
             && !settings.log.compact
             && !is_internal(self.topic());
         (settings.log.is_tiered && settings.tiering.is_available)
-            || (is_linked && settings.tiering.has_bucket)
+            || (depends_on_backup && settings.tiering.has_bucket)
     }
 
     fn may_lack_history(&self, core: &Partition) -> bool {

@@ -8,8 +8,8 @@ use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, QuotaEntity, ResourceConfigs,
 };
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
-use barnabas_metadata::restore::{HOLD_CONFIG, PLACEMENT_RESOURCE, has_legacy_placement};
-use barnabas_metadata::tenant::StoredEntry;
+use barnabas_metadata::reserved::{PLACEMENT_RESOURCE, StoredEntry};
+use barnabas_metadata::restore::{HOLD_CONFIG, has_legacy_placement};
 
 use crate::RECORDS_PER_OPERATION_MAX;
 use crate::producer_ids::skip_producer_ids;

@@ -4,8 +4,9 @@ use barnabas_metadata::record::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, EntityData,
     ProducerIdsRecord, UserScramCredentialRecord,
 };
+use barnabas_metadata::reserved::is_restore_resource;
 use barnabas_metadata::restore::{
-    HOLD_CONFIG, SOURCE_CONFIG, has_legacy_placement, is_restore_resource, legacy_placement_record,
+    HOLD_CONFIG, SOURCE_CONFIG, has_legacy_placement, legacy_placement_record,
 };
 use barnabas_metadata::tenant::Tenant;
 use barnabas_metadata::{FormatVersion, extensions_record};

@@ -1,5 +1,5 @@
 use barnabas_metadata::extensions_record;
-use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::api::incremental_alter_configs::{
     AlterableConfig, IncrementalAlterConfigsRequest,
 };

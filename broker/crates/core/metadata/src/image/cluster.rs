@@ -9,6 +9,7 @@ use crate::record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistrationChangeRecord, MetadataRecord,
     RegisterBrokerRecord, RegisterControllerRecord, UnregisterBrokerRecord,
 };
+use crate::reserved::NodeSoftware;
 
 use super::ReplayError;
 
@@ -51,6 +52,14 @@ pub struct BrokerImage {
 pub struct ControllerImage {
     /// The record as written: nothing in it changes later.
     pub registration: RegisterControllerRecord,
+}
+
+impl ControllerImage {
+    /// The software that registered the controller.
+    #[must_use]
+    pub fn software(&self) -> NodeSoftware {
+        NodeSoftware::of(self.registration.features.iter().map(|it| &it.name))
+    }
 }
 
 impl ClusterImage {
@@ -173,6 +182,12 @@ impl ClusterImage {
 }
 
 impl BrokerImage {
+    /// The software that registered the broker.
+    #[must_use]
+    pub fn software(&self) -> NodeSoftware {
+        NodeSoftware::of(self.features.iter().map(|it| &it.name))
+    }
+
     /// Unfenced and not shutting down: may lead, and may join an ISR.
     #[must_use]
     pub fn is_active(&self) -> bool {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use barnabas_wire::Uuid;
 
 use crate::record::{ConfigRecord, MetadataRecord, RemoveTopicRecord};
-use crate::tenant::StoredEntry;
+use crate::reserved::StoredEntry;
 
 use super::{ConfigResource, ConfigResourceType, Image, Provenance, ReplayError, TopicImage};
 

@@ -9,7 +9,7 @@ use imbl::OrdMap;
 
 use crate::link_state::{Cutover, Link, LinkedTopic, producer_id_floor_record};
 use crate::record::MetadataRecord;
-use crate::tenant::LinkEntry;
+use crate::reserved::LinkEntry;
 
 use super::TopicsImage;
 

@@ -44,7 +44,7 @@ pub use producer_ids::ProducerIdsImage;
 pub use publication::PublicationQueue;
 pub use quotas::{QuotaEntity, QuotasImage};
 pub use scram::ScramImage;
-pub use sign_outs::{SIGN_OUTS_RESOURCE, SignOut, SignOutsImage};
+pub use sign_outs::{SignOut, SignOutsImage};
 pub use tenants::TenantsImage;
 pub use tokens::TokensImage;
 pub use topics::{TopicImage, TopicsImage, is_internal};

@@ -3,6 +3,7 @@
 use barnabas_wire::Uuid;
 
 use crate::record::{PartitionChangeRecord, PartitionRecord};
+use crate::reserved;
 
 use super::{ClusterImage, ReplayError};
 
@@ -57,11 +58,10 @@ impl PartitionImage {
         self.leader != NO_LEADER
     }
 
-    /// Whether a restore created the partition. Only a restore starts the leader epoch above the
-    /// partition epoch: a cluster link raises both by the same amount.
+    /// Whether a restore created the partition.
     #[must_use]
     pub fn is_restored(&self) -> bool {
-        self.leader_epoch > self.partition_epoch
+        reserved::is_restored(self.leader_epoch, self.partition_epoch)
     }
 
     /// Whether the partition waits for a replica to load it from a backup. An earlier leader would

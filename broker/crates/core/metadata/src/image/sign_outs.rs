@@ -7,11 +7,8 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use crate::record::MetadataRecord;
-use crate::tenant::StoredEntry;
+use crate::reserved::StoredEntry;
 
-/// The type of the unnamed, write-only config resource by which a broker reports a sign-out. Its
-/// one config is [`SignOut::user`], set to [`SignOut::value`].
-pub const SIGN_OUTS_RESOURCE: i8 = 68;
 /// Maximum sessions listed per user. Further sign-outs end all of the user's older sessions.
 const SESSIONS_MAX: usize = 16;
 const ID_BYTES_MAX: usize = 128;
@@ -47,7 +44,7 @@ struct UserSignOuts {
 }
 
 impl<'a> SignOut<'a> {
-    /// Parses a config of [`SIGN_OUTS_RESOURCE`].
+    /// Parses a config of the sign-outs' resource.
     #[must_use]
     pub fn parse(user: &'a str, value: &'a str) -> Option<Self> {
         let (id, times) = value.split_once(' ')?;

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use imbl::OrdMap;
 
 use crate::record::MetadataRecord;
-use crate::tenant::{StoredEntry, UserOwner, digest};
+use crate::reserved::{StoredEntry, digest};
+use crate::tenant::UserOwner;
 
 use super::Image;
 

@@ -5,6 +5,7 @@
 //! reject both with `INVALID_REQUEST`.
 
 use barnabas_metadata::link::{GroupOffsets, LinkRequest};
+use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
     DescribeConfigsResponse,
@@ -18,12 +19,6 @@ use serde::{Deserialize, Serialize};
 use super::admin::{alter_request, config_operation, describe_request};
 use super::error::{ClientError, Result};
 use super::tenants::{check_extension, no_result};
-
-/// The config resource type. A link resource must be the only resource of its request.
-pub const LINK_RESOURCE: i8 = 67;
-/// A read-only resource with the same restriction. Its [`reply`] is the broker's `BackupStatus`, or
-/// null without a bucket.
-pub const BACKUP_RESOURCE: i8 = 69;
 
 /// The longest string of the Kafka protocol.
 const PART_BYTES: usize = 32_767;
@@ -138,6 +133,7 @@ fn join<'a, T: DeserializeOwned>(parts: impl Iterator<Item = &'a String>) -> ser
 
 #[cfg(test)]
 mod tests {
+    use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
     use barnabas_wire::ErrorCode;
     use barnabas_wire::api::describe_configs::DescribeConfigsResult;
 

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::tenant::{
-    DEFINITION_KEY, EXPECTED_KEY, TENANT_RESOURCE, Tenant, USER_OWNERS_RESOURCE, UserOwner,
-};
+use barnabas_metadata::reserved::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::tenant::{DEFINITION_KEY, EXPECTED_KEY, Tenant, UserOwner};
 use barnabas_wire::ErrorCode;
 
 use super::admin::{alter_request, describe_request};

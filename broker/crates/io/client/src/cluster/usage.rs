@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_metadata::tenant::TENANT_USAGE_RESOURCE;
+use barnabas_metadata::reserved::TENANT_USAGE_RESOURCE;
 use barnabas_metadata::usage::TenantUsage;
 use futures::future::join_all;
 use tokio::time::timeout;

@@ -2,9 +2,9 @@
 //! only names are logged.
 
 use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl_filter};
-use barnabas_metadata::image::{AclFilter, ConfigResourceType, SIGN_OUTS_RESOURCE};
+use barnabas_metadata::image::{AclFilter, ConfigResourceType};
 use barnabas_metadata::link::LinkRequest;
-use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
 use barnabas_security::sasl::ScramMechanism;

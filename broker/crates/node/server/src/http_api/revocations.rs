@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_http_api::{Revocations, SessionRef};
-use barnabas_metadata::image::{Image, SIGN_OUTS_RESOURCE, SignOut};
+use barnabas_metadata::image::{Image, SignOut};
+use barnabas_metadata::reserved::SIGN_OUTS_RESOURCE;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,

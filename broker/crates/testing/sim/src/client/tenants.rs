@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_metadata::tenant::{DEFINITION_KEY, TENANT_RESOURCE, Tenant};
+use barnabas_metadata::reserved::TENANT_RESOURCE;
+use barnabas_metadata::tenant::{DEFINITION_KEY, Tenant};
 use barnabas_wire::ErrorCode;
 use tokio::time::sleep;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::restore::is_restore_resource;
+use barnabas_metadata::reserved::is_restore_resource;
 use barnabas_metadata::{FormatVersion, Image};
 
 use super::Finding;

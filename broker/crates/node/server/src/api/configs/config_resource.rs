@@ -1,7 +1,7 @@
 //! Authorization of config resources.
 
-use barnabas_metadata::image::{ConfigResourceType, SIGN_OUTS_RESOURCE};
-use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::ErrorCode;
 
 use super::resource_id::ResourceId;

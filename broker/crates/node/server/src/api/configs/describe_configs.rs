@@ -5,7 +5,7 @@ mod allowance;
 use std::collections::BTreeSet;
 
 use barnabas_backups::Backups;
-use barnabas_client::cluster::link_wire::{self, BACKUP_RESOURCE, LINK_RESOURCE};
+use barnabas_client::cluster::link_wire;
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
 use barnabas_metadata::config::{
@@ -13,6 +13,7 @@ use barnabas_metadata::config::{
     describe_default_broker, describe_group, describe_topic,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
+use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_client::cluster::link_wire::LINK_RESOURCE;
 use barnabas_metadata::config::AlterOp;
+use barnabas_metadata::reserved::LINK_RESOURCE;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,

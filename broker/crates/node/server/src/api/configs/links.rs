@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::cluster::link_wire::{LINK_RESOURCE, LinkCall, parse_change, reply};
+use barnabas_client::cluster::link_wire::{LinkCall, parse_change, reply};
 use barnabas_metadata::link::{Link, LinkRequest, LinkedTopic};
+use barnabas_metadata::reserved::LINK_RESOURCE;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,

@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::config::ConfigSource;
-use barnabas_metadata::tenant::{
-    TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, USER_OWNERS_RESOURCE,
-};
+use barnabas_metadata::reserved::{TENANT_RESOURCE, TENANT_USAGE_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::tenant::Tenant;
 use barnabas_metadata::usage::TenantUsage;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{

@@ -1,10 +1,10 @@
 //! The permissions to read and change tenants, user owners and console sign-outs.
 
-use barnabas_client::cluster::link_wire::BACKUP_RESOURCE;
-use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
-use barnabas_metadata::tenant::{
-    TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
+use barnabas_metadata::reserved::{
+    BACKUP_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, TENANT_USAGE_RESOURCE,
+    USER_OWNERS_RESOURCE,
 };
+use barnabas_metadata::tenant::{Tenant, TopicPolicy};
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
