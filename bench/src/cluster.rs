@@ -14,6 +14,7 @@ use crate::load::{PARTITIONS, Route};
 pub(super) const EXTENSIONS: &str = "barnabas.extensions.version";
 const UPGRADE: i8 = 1;
 
+/// Raises the level to 1, which all releases with extensions support.
 pub(super) fn enable_extensions(cluster: &Cluster) -> Result<()> {
     let feature_updates = vec![FeatureUpdateKey {
         feature: EXTENSIONS.to_owned(),

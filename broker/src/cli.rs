@@ -45,7 +45,7 @@ pub(crate) enum Command {
     /// Succeed if this release supports a feature level. The operator checks images with it.
     #[command(hide = true)]
     CheckFeature {
-        #[arg(value_parser = ["barnabas.extensions.version=1"])]
+        #[arg(value_parser = ["barnabas.extensions.version=1", "barnabas.extensions.version=2"])]
         level: String,
     },
     /// Give up the objects in the bucket of a topic that the brokers report as unknown.

@@ -27,7 +27,7 @@ use crate::watch::Watch;
 pub(crate) enum LinkCommand {
     /// Start copying topics and group offsets from another cluster. The copies are read-only.
     ///
-    /// The first link raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.3.0 cannot
+    /// The first link raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.4.0 cannot
     /// join the cluster until you lower it again.
     Create(Box<Create>),
     /// List links with their state and lag.

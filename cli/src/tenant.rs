@@ -48,7 +48,7 @@ pub(crate) enum TenantCommand {
     },
     /// Create a tenant. It grants no access; ACLs do.
     ///
-    /// The first tenant raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.3.0
+    /// The first tenant raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.4.0
     /// cannot join the cluster until you lower it again.
     Create {
         /// Tenant name.
@@ -194,8 +194,8 @@ pub(crate) async fn note_extensions_level(
     let is_raised = cluster.extensions_level().await? == Some(0);
     if is_raised {
         changes.note(format!(
-            "the first {kind} raises {EXTENSIONS_FEATURE}: lower it before a rollback to Barnabas \
-             0.3.0 or Apache Kafka"
+            "the first {kind} raises {EXTENSIONS_FEATURE}: lower it before a rollback to an \
+             earlier release or to Apache Kafka"
         ));
     }
     Ok(is_raised)

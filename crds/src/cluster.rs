@@ -46,8 +46,8 @@ pub use maintenance::{
     Weekday,
 };
 pub use metadata_version::{
-    EXTENSIONS_FEATURE, Extensions, FormatVersion, METADATA_VERSION, MetadataVersion,
-    MetadataVersionStatus, SHARE_VERSION,
+    EXTENSIONS_FEATURE, EXTENSIONS_LATEST, Extensions, FormatVersion, METADATA_VERSION,
+    MetadataVersion, MetadataVersionStatus, SHARE_VERSION,
 };
 pub use pool::{AutoExpand, NodePool, Role, Storage};
 pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
@@ -602,6 +602,10 @@ pub struct KafkaClusterStatus {
     /// Whether `barnabas.extensions.version` is raised.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions: Option<Extensions>,
+
+    /// The level of `barnabas.extensions.version`. Barnabas 0.4 supports up to 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extensions_level: Option<i32>,
 
     /// The expiry time of the nodes' certificate, if any. The operator renews it after two
     /// thirds of its lifetime.

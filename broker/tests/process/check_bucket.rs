@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use barnabas_metadata::EXTENSIONS_LATEST as LATEST;
 use tempfile::TempDir;
 
 use crate::support::eventually;
@@ -10,7 +11,7 @@ use crate::{expect_failure, output};
 
 #[test]
 fn accepts_only_supported_feature_levels() {
-    for (level, is_supported) in [(1, true), (2, false)] {
+    for (level, is_supported) in [(1, true), (LATEST, true), (LATEST + 1, false)] {
         let level = format!("{}={level}", barnabas_metadata::EXTENSIONS_FEATURE);
         assert_eq!(output(&["check-feature", &level]).status.success(), is_supported);
     }

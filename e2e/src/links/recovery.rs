@@ -79,8 +79,7 @@ fn fail_over(old: &Target, new: &Target) -> Result<()> {
     expect_read_only(new, ORDERS, "Deleted")?;
 
     new.link(&["failover", ORDERS, "--yes"])?;
-    // The producer reset has offset 1.
-    write(new, ORDERS, "after the failover", 2)?;
+    write(new, ORDERS, "after the failover", 1)?;
     write(old, ORDERS, "late", 1)?;
     write(old, ORDERS, "late", 2)?;
     new.await_problem(ORDERS, "LateWrites")?;
@@ -92,20 +91,20 @@ fn fail_over(old: &Target, new: &Target) -> Result<()> {
 }
 
 fn fail_back(old: &Target, new: &Target) -> Result<()> {
-    write(new, ORDERS, "unread", 3)?;
-    new.connect()?.commit(GROUP, ORDERS, 0, 3)?;
+    write(new, ORDERS, "unread", 2)?;
+    new.connect()?.commit(GROUP, ORDERS, 0, 2)?;
     old.create(ORDERS, &address(new), &["--topic", ORDERS, "--group", GROUP])?;
     old.await_problem(ORDERS, "TopicConflict")?;
     expect_values(old, ORDERS, 1, &["late", "late"])?;
 
     old.connect()?.delete_topic(ORDERS)?;
-    old.await_end(ORDERS, 0, 4)?;
+    old.await_end(ORDERS, 0, 3)?;
     old.link(&["verify", ORDERS, "--wait", "2m"])?;
     old.link(&["promote", ORDERS])?;
-    expect_values(old, ORDERS, 2, &["after the failover", "unread"])?;
+    expect_values(old, ORDERS, 1, &["after the failover", "unread"])?;
     let offset = old.connect()?.committed(GROUP, ORDERS, 0)?;
-    ensure!(offset == 3, "{GROUP} is at {offset} after the fail-back");
-    write(old, ORDERS, "after the fail-back", 5)
+    ensure!(offset == 2, "{GROUP} is at {offset} after the fail-back");
+    write(old, ORDERS, "after the fail-back", 3)
 }
 
 fn back_up_open_transaction(old: &Target, new: &Target) -> Result<()> {
@@ -133,8 +132,8 @@ fn fail_over_restored(restored: &Target) -> Result<()> {
     let partition = &report["partitions"][0];
     let is_aborted = partition["copiedEnd"] == 1 && partition["abortedTransactions"] == 1;
     ensure!(is_aborted, "the failover should abort the transaction: {report}");
-    // Follows the abort marker and the producer reset.
-    write(restored, PAYMENTS, "after the failover", 3)
+    // Follows the abort marker.
+    write(restored, PAYMENTS, "after the failover", 2)
 }
 
 /// Starts while the link of [`PAYMENTS`] is copying.

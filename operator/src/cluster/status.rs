@@ -93,6 +93,7 @@ pub(crate) fn status(target: &Target, inputs: &StatusInputs<'_>) -> KafkaCluster
             .and_then(|it| it.format_levels.as_ref())
             .map(|it| it.current.into()),
         extensions: extensions::status(inputs.live),
+        extensions_level: extensions::level(inputs.live).map(i32::from),
         default_user_quotas: Some(quotas::status(target, inputs.live)),
         node_pools: pools,
         nodes,

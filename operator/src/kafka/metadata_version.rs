@@ -4,7 +4,8 @@ use std::ops::RangeInclusive;
 
 use barnabas_client::cluster::{ClientError, feature_update, finalized_level};
 use barnabas_crds::cluster::{
-    EXTENSIONS_FEATURE, Extensions, FormatVersion, METADATA_VERSION, MetadataVersion, SHARE_VERSION,
+    EXTENSIONS_FEATURE, EXTENSIONS_LATEST, Extensions, FormatVersion, METADATA_VERSION,
+    MetadataVersion, SHARE_VERSION,
 };
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::ApiVersionsResponse;
@@ -38,7 +39,10 @@ impl Admin {
         let metadata = self.levels(&response, METADATA_VERSION, known).await?;
         let known = 0..=FormatVersion::LATEST.level();
         let format = self.levels(&response, FormatVersion::FEATURE, known).await?;
-        let requested = 0..=i16::from(extensions == Some(Extensions::Enabled));
+        // Only the user raises a level above 0, because that ends the option to roll back.
+        let is_first = extensions == Some(Extensions::Enabled)
+            && finalized_level(&response, EXTENSIONS_FEATURE) == 0;
+        let requested = 0..=if is_first { EXTENSIONS_LATEST } else { 0 };
         let mut levels = self.levels(&response, EXTENSIONS_FEATURE, requested).await?;
         if extensions == Some(Extensions::Disabled) && levels.current > 0 {
             let result = self.update_features(&[(EXTENSIONS_FEATURE, 0)], true).await?;
@@ -104,7 +108,11 @@ impl Admin {
     }
 
     pub(crate) async fn has_extensions(&self) -> Result<bool, Error> {
-        Ok(self.finalized_level(EXTENSIONS_FEATURE).await? > 0)
+        Ok(self.extensions_level().await? > 0)
+    }
+
+    pub(crate) async fn extensions_level(&self) -> Result<i16, Error> {
+        self.finalized_level(EXTENSIONS_FEATURE).await
     }
 
     pub(super) async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {

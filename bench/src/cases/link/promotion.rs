@@ -85,7 +85,7 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
     let promotion = written_at.elapsed().saturating_sub(quiet);
     let extra_mib = peak.mib() - before_mib;
 
-    // The cut-over appends a producer reset.
+    // At level 1 of the extensions, the cut-over appends a producer reset.
     verify(1)?;
     append(target)?;
     let mut connection = Connection::open(&target.address()?)?;

@@ -29,7 +29,7 @@ pub(crate) fn step(
     let (level, is_due) = match requested {
         Extensions::Enabled => {
             let is_prepared = target.runs_links && is_settled && is_rolled_out(target, nodes);
-            (1, levels.supported > 0 && is_prepared)
+            (levels.supported, levels.supported > 0 && is_prepared)
         }
         Extensions::Disabled => (0, levels.limit.is_none()),
     };
@@ -79,8 +79,13 @@ pub(crate) fn explain_restart(health: Health, target: &Target, state: &ClusterSt
 /// Builds `status.extensions`.
 #[must_use]
 pub(crate) fn status(live: Option<&KafkaState>) -> Option<Extensions> {
-    let level = live?.extension_levels.as_ref()?.current;
-    Some(if level > 0 { Extensions::Enabled } else { Extensions::Disabled })
+    Some(if level(live)? > 0 { Extensions::Enabled } else { Extensions::Disabled })
+}
+
+/// The finalized level.
+#[must_use]
+pub(crate) fn level(live: Option<&KafkaState>) -> Option<i16> {
+    Some(live?.extension_levels.as_ref()?.current)
 }
 
 fn pending<'a>(
@@ -149,6 +154,8 @@ mod tests {
             (None, 0, 1, None, None, None),
             (None, 1, 1, None, None, None),
             (on, 0, 1, None, Some(1_i16), Some(Reason::EnablingExtensions)),
+            (on, 0, 2, None, Some(2), Some(Reason::EnablingExtensions)),
+            (on, 1, 2, None, None, None),
             (on, 0, 0, None, None, Some(Reason::ExtensionsUnsupported)),
             (on, 1, 1, None, None, None),
             (off, 1, 1, Some("tenants exist"), None, Some(Reason::DisablingExtensions)),

@@ -47,8 +47,10 @@ pub(crate) async fn check(
     let previous = history.admitted(spec).map(|it| it.settings);
     let is_new = previous.as_ref().is_some_and(|it| it.image != spec.image);
     let ran_links = previous.is_some_and(|it| it.runs_links);
-    let feature = if is_new && may_have_extensions(context, cluster, ran_links, observed).await {
-        ImageFeature::Extensions
+    let level =
+        if is_new { extensions_level(context, cluster, ran_links, observed).await } else { 0 };
+    let feature = if level > 0 {
+        ImageFeature::Extensions { level }
     } else if spec.image_given
         && spec.console().is_some()
         && (is_new || !had_console(spec, history, observed))
@@ -79,26 +81,33 @@ pub(crate) async fn discard(
     remove(&context.client, spec, observed, &api::<Pod>(), &pod_name(spec)).await
 }
 
-/// The status lags behind a raise, so the brokers are asked too.
-async fn may_have_extensions(
+/// The level that a new image must support. The status lags behind a raise, so the brokers are
+/// asked too.
+async fn extensions_level(
     context: &Context,
     cluster: &KafkaCluster,
     ran_links: bool,
     observed: &Observed,
-) -> bool {
-    let (key, known) = (key_of(cluster), cluster.status.as_ref().and_then(|it| it.extensions));
-    if known == Some(Extensions::Enabled) {
-        return true;
-    }
+) -> i16 {
+    let (key, known) = (key_of(cluster), level_in_status(cluster));
     let admin = context.admins.get(&key);
     if observed.is_queryable()
         && context.admins.connections().trust(&key).is_some()
-        && let Ok(Ok(is_raised)) = timeout(QUERY_TIMEOUT, admin.has_extensions()).await
+        && let Ok(Ok(level)) = timeout(QUERY_TIMEOUT, admin.extensions_level()).await
     {
-        return is_raised;
+        return level.max(known);
     }
     // The edit that changes the image may also withdraw a request that was just carried out.
-    may_be_raised_unseen(cluster, observed) || formed_before(observed) && ran_links
+    let may_be_raised =
+        may_be_raised_unseen(cluster, observed) || formed_before(observed) && ran_links;
+    known.max(may_be_raised.into())
+}
+
+/// The operator of 0.4.0 wrote no number.
+fn level_in_status(cluster: &KafkaCluster) -> i16 {
+    let Some(status) = &cluster.status else { return 0 };
+    let level = status.extensions_level.and_then(|it| i16::try_from(it).ok());
+    level.unwrap_or(0).max((status.extensions == Some(Extensions::Enabled)).into())
 }
 
 /// Whether a cluster that does not respond may have a level that its status does not show.
@@ -123,7 +132,12 @@ pub(super) async fn resolve(
         let target = Target::initial(spec);
         // A new cluster has no ServiceAccount yet.
         let absent = Some(account(&target)).filter(|it| observed.object(it).is_none());
-        absent.into_iter().chain(build(&target)).collect()
+        let level = match feature {
+            ImageFeature::Extensions { level } => level,
+            // Both came with 0.4.0.
+            ImageFeature::Console => 1,
+        };
+        absent.into_iter().chain(build(&target, level)).collect()
     };
     let mut cause = None;
     match decision::next(spec, objects, observed) {
@@ -159,4 +173,25 @@ fn overdue(spec: &Spec, observed: &Observed, timestamp: &str) -> Option<String> 
 
 fn pod<'a>(spec: &Spec, observed: &'a Observed) -> Option<&'a Value> {
     observed.objects.get(&("Pod".to_owned(), pod_name(spec)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+    use crate::cluster::fixtures::resource;
+
+    #[test]
+    fn status_keeps_level_for_brokers_that_are_down() {
+        for (status, level) in [
+            (json!({"extensions": "Disabled", "extensionsLevel": 0}), 0),
+            (json!({"extensions": "Enabled"}), 1),
+            (json!({"extensions": "Enabled", "extensionsLevel": 2}), 2),
+        ] {
+            let mut cluster = resource();
+            cluster.status = from_value(status).unwrap();
+            assert_eq!(level_in_status(&cluster), level);
+        }
+    }
 }

@@ -207,7 +207,7 @@ async fn check_image(
     let World { api, mut raw, mut observed } = World::new(running(&old), edit);
     raw.spec.image = Some("other".to_owned());
     raw.spec.config = from_value(json!({"num.partitions": 7})).unwrap();
-    let feature = ImageFeature::Extensions;
+    let feature = ImageFeature::Extensions { level: 1 };
     let (client, requested) = (api.client(), spec(|it| it.clone_from(&raw)));
     Box::pin(image::resolve(&client, &raw, &requested, &observed, feature)).await.unwrap();
     let name = "events-image-check";

@@ -19,7 +19,7 @@ pub(crate) fn account(target: &Target) -> Rendered {
 }
 
 /// Builds the pod, which has no volumes. Releases without the feature also lack its command.
-pub(crate) fn build(target: &Target) -> Option<Rendered> {
+pub(crate) fn build(target: &Target, level: i16) -> Option<Rendered> {
     let pool = target.pools.iter().find(|pool| pool.replicas > 0)?;
     let template = pod_metadata(target, pool);
     let metadata = ObjectMeta {
@@ -27,7 +27,7 @@ pub(crate) fn build(target: &Target) -> Option<Rendered> {
         annotations: Some(template.annotations),
         ..super::metadata(target, &pod_name(target), None)
     };
-    let arguments = ["check-feature".to_owned(), format!("{EXTENSIONS_FEATURE}=1")];
+    let arguments = ["check-feature".to_owned(), format!("{EXTENSIONS_FEATURE}={level}")];
     let spec = Some(command_pod(target, pool, &arguments, &[]));
     Some(rendered(Pod { metadata, spec, status: None }))
 }

@@ -36,6 +36,7 @@ pub(crate) async fn store_status(
     status.observed_generation = generation;
     // Keep the last known values while the brokers do not respond.
     status.metadata_version = status.metadata_version.or_else(|| before.metadata_version.clone());
+    status.extensions_level = status.extensions_level.or(before.extensions_level);
     status.format_version = status.format_version.or(before.format_version);
     status.extensions = status.extensions.or(before.extensions);
     status.unclean_elections = status.unclean_elections.or(before.unclean_elections);

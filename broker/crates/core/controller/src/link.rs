@@ -103,7 +103,7 @@ impl Controller {
             _ => {}
         }
         if !self.state.has_extensions() {
-            let message = format!("cluster links are disabled: raise {EXTENSIONS_FEATURE} to 1");
+            let message = format!("cluster links are disabled: raise {EXTENSIONS_FEATURE} to 2");
             return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
         }
         if current.is_none() && self.state.links.iter().count() >= LINKS_MAX {

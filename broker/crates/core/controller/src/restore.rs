@@ -76,6 +76,8 @@ pub struct RestoredTopic {
     pub replication_factor: i16,
     /// The last leader epoch of each partition.
     pub leader_epochs: Vec<i32>,
+    /// The end offset of each partition, if the logs may have producers of a link's source.
+    pub copy_ends: Option<Vec<i64>>,
 }
 
 impl Controller {
@@ -156,10 +158,10 @@ impl Controller {
                  barnabas.restore.brokers",
                 backup.brokers
             )
-        } else if backup.image.has_extensions()
-            && let Err(reason) = self.check_supported(EXTENSIONS_FEATURE, 1)
+        } else if let level @ 1.. = backup.image.extensions_level()
+            && let Err(reason) = self.check_supported(EXTENSIONS_FEATURE, level)
         {
-            format!("the backup needs {EXTENSIONS_FEATURE} 1, but {reason}")
+            format!("the backup needs {EXTENSIONS_FEATURE} {level}, but {reason}")
         } else {
             return Ok(());
         };

@@ -40,7 +40,7 @@ impl Controller {
         check_expected(name, current, expected)?;
         let Some(new) = new else { return Ok(vec![Tenant::removal(name)]) };
         if !self.state.has_extensions() {
-            let message = format!("tenants are disabled: raise {EXTENSIONS_FEATURE} to 1");
+            let message = format!("tenants are disabled: raise {EXTENSIONS_FEATURE} to 2");
             return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
         }
         if current.is_none() {

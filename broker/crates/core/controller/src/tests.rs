@@ -252,7 +252,7 @@ pub(crate) fn registration(id: i32, incarnation: u8) -> BrokerRegistrationReques
             feature("streams.version", 1),
             feature("transaction.version", 2),
             feature("barnabas.format.version", 1),
-            feature("barnabas.extensions.version", 1),
+            feature("barnabas.extensions.version", 2),
         ],
         rack: Some(format!("rack-{id}")),
         is_migrating_zk_broker: false,

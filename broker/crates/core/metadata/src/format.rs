@@ -8,9 +8,14 @@ use crate::image::{ConfigResource, ConfigResourceType, Image};
 use crate::record::MetadataRecord;
 use crate::reserved::{self, EXTENSIONS_FEATURE, FORMAT_FEATURE, LEVELS_RESOURCE, NodeSoftware};
 
+/// The highest level of [`EXTENSIONS_FEATURE`]. Level 1 enables tenants and cluster links. Level 2
+/// adds [`SealForm::Epoch`](crate::link::SealForm::Epoch), which Barnabas 0.4.0 would misread.
+pub const EXTENSIONS_LATEST: i16 = 2;
 /// The name, lowest level and highest level of each feature that only Barnabas has.
-pub const OWN_FEATURES: [(&str, i16, i16); 2] =
-    [(FormatVersion::FEATURE, 0, FormatVersion::LATEST.level()), (EXTENSIONS_FEATURE, 0, 1)];
+pub const OWN_FEATURES: [(&str, i16, i16); 2] = [
+    (FormatVersion::FEATURE, 0, FormatVersion::LATEST.level()),
+    (EXTENSIONS_FEATURE, 0, EXTENSIONS_LATEST),
+];
 
 /// The formats that nodes may write. Never decreases. Readers accept every version.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,7 +73,13 @@ impl Image {
     /// Whether [`EXTENSIONS_FEATURE`] is raised.
     #[must_use]
     pub fn has_extensions(&self) -> bool {
-        stored_level(self, EXTENSIONS_FEATURE).is_some_and(|level| level > 0)
+        self.extensions_level() > 0
+    }
+
+    /// The level of [`EXTENSIONS_FEATURE`].
+    #[must_use]
+    pub fn extensions_level(&self) -> i16 {
+        stored_level(self, EXTENSIONS_FEATURE).unwrap_or(0)
     }
 
     /// The formats that nodes may write. Meaningful only once the image has caught up with the log.

@@ -18,7 +18,7 @@ pub mod tenant;
 mod tenant_topics;
 pub mod usage;
 
-pub use format::{FormatVersion, OWN_FEATURES, extensions_record};
+pub use format::{EXTENSIONS_LATEST, FormatVersion, OWN_FEATURES, extensions_record};
 pub use image::Image;
 pub use live::LiveConfig;
 pub use record::MetadataRecord;

@@ -11,7 +11,7 @@ mod validation;
 
 pub use crate::link_state::{
     Cutover, CutoverKind, DesiredState, Link, LinkDefinition, LinkPhase, LinkState, LinkedTopic,
-    Problem, Reason, Selection, TopicAccess, producer_id_floor_record, uuid_text,
+    Problem, Reason, SealForm, Selection, TopicAccess, producer_id_floor_record, uuid_text,
 };
 pub use peer::{
     BrokerReport, GroupOffsets, PartitionReport, SyncOutcome, SyncedOffset, TopicReport,

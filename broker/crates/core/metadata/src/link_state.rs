@@ -107,6 +107,25 @@ pub enum TopicAccess {
     Released,
 }
 
+/// How a log shows the end of a copy, after the abort markers of the source's open transactions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SealForm {
+    /// By a control record, which takes an offset.
+    #[default]
+    Record,
+    /// Only by the leader epochs of later batches.
+    Epoch,
+}
+
+impl SealForm {
+    /// The form of new seals at a level of `barnabas.extensions.version`.
+    #[must_use]
+    pub fn at_level(level: i16) -> Self {
+        if level >= 2 { Self::Epoch } else { Self::Record }
+    }
+}
+
 /// A topic that is or was a copy. Removed with the topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -125,6 +144,9 @@ pub struct LinkedTopic {
     pub access: TopicAccess,
     /// Above the epoch of every copied batch, and at most the leader epoch of any partition.
     pub epoch_floor: i32,
+    /// Chosen when sealing begins.
+    #[serde(default)]
+    pub seal: SealForm,
     /// The configs that the link has set, or will set when its claim is confirmed.
     pub configs: BTreeMap<String, String>,
     /// When the copy began or, for a compacted topic, was last recorded as complete.

@@ -25,6 +25,9 @@ pub const SIGN_OUTS_RESOURCE: i8 = 68;
 /// request.
 pub const BACKUP_RESOURCE: i8 = 69;
 
+/// Stands for the link of a copy that was restored as a single topic. No link can have this name.
+pub const RESTORED_LINK: &str = "(restored)";
+
 /// `ConfigResource.Type.BROKER`, the type of all resources below.
 const BROKER_RESOURCE: i8 = 4;
 /// Holds the levels of [`FORMAT_FEATURE`] and [`EXTENSIONS_FEATURE`].

@@ -37,6 +37,8 @@ pub struct LogConfig {
     pub delete_retention_ms: i64,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_id_expiration_ms: i64,
+    /// Batches with lower leader epochs were copied from another cluster.
+    pub epoch_floor: Option<i32>,
 }
 
 /// Limits on the local copies of uploaded segments.
@@ -74,6 +76,7 @@ impl Default for LogConfig {
             max_compaction_lag_ms: i64::MAX,
             delete_retention_ms: 24 * 3600 * 1000,
             producer_id_expiration_ms: 24 * 3600 * 1000,
+            epoch_floor: None,
         }
     }
 }

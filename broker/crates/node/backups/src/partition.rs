@@ -69,9 +69,10 @@ impl PartitionUpload {
             snapshot(&replica, tiered, &reusable, &previous)
         };
         // A link can release or claim the topic while the snapshot is taken.
-        let was_copy = self.replica.is_unsealed_copy() || self.replica.settings().is_read_only();
+        let was_copy =
+            self.replica.has_foreign_producers() || self.replica.settings().is_read_only();
         let Some(snapshot) = backups.bucket.blocking(job).await?? else { return Ok(None) };
-        let has_foreign_producers = was_copy || self.replica.is_unsealed_copy();
+        let has_foreign_producers = was_copy || self.replica.has_foreign_producers();
         let mut segments = Vec::new();
         for step in snapshot.plan.steps {
             match step {

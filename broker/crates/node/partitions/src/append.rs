@@ -327,7 +327,7 @@ impl Replica {
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(|batch| batch.is_transactional() && !batch.is_control()) {
-            let producer = self.log.producer(batch.producer_id).as_ref().map(KnownProducer::from);
+            let producer = self.known_producer(batch.producer_id);
             let verifications = self.verifications();
             let checked = verifications.check(producer, ProducerFields::from(&batch), guard);
             checked.map_err(AppendError::from)?;

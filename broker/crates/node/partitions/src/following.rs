@@ -210,7 +210,7 @@ impl Replica {
         if records.is_empty() {
             return Ok(None);
         }
-        if self.may_miss_producer_reset(sent) {
+        if self.may_miss_seal(sent) {
             self.restart_at(end, clock)?;
         }
         let epoch = sent.leader_epoch.0;

@@ -6,7 +6,7 @@ use barnabas_metadata::config::{
     Compression, SchemaValidation, ThrottledReplicas, TieringConfig, TimestampType as Timestamps,
     TopicConfig,
 };
-use barnabas_metadata::link::TopicAccess;
+use barnabas_metadata::link::{SealForm, TopicAccess};
 use barnabas_records::{Codec, Levels, TimestampType, ValidationRules};
 use barnabas_storage::{LocalRetention, LogConfig};
 
@@ -48,6 +48,8 @@ pub struct LinkSettings {
     pub epoch_floor: i32,
     /// Where the copy ended when the topic was released.
     pub cutover_offset: Option<i64>,
+    /// How the log shows the end of the copy.
+    pub seal: SealForm,
 }
 
 impl Settings {
@@ -80,6 +82,7 @@ impl Settings {
             max_compaction_lag_ms: config.max_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,
             producer_id_expiration_ms,
+            epoch_floor: None,
         };
         Self {
             rules: rules(config),
@@ -95,6 +98,13 @@ impl Settings {
             flush_ms: config.flush_ms,
             link: None,
         }
+    }
+
+    /// These settings for a partition that a cluster link writes or wrote.
+    #[must_use]
+    pub fn with_link(mut self, link: LinkSettings) -> Self {
+        Arc::make_mut(&mut self.log).epoch_floor = Some(link.epoch_floor);
+        Self { link: Some(link), ..self }
     }
 
     /// Whether a cluster link excludes local writes.

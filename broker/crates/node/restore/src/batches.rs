@@ -2,6 +2,7 @@
 
 use barnabas_backup::PartitionBackup;
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::link::SealForm;
 use barnabas_records::control::producer_reset_batch;
 use barnabas_records::{BatchBuilder, BatchOptions, emptied};
 use barnabas_storage::OpenTransaction;
@@ -16,13 +17,18 @@ pub(crate) struct LoadedLog {
     pub(crate) has_producers: bool,
     /// Whether a link may resume copying. Such a log must get no marker and no local epoch.
     pub(crate) is_read_only: bool,
+    /// How the producers of a link's source end.
+    pub(crate) seal: SealForm,
+    /// Where the batches at or above a link's epoch floor start.
+    pub(crate) first_local_offset: Option<i64>,
 }
 
 /// The batches that `log` lacks after the records of `backup`: an empty one if compaction removed
 /// the last offsets, a marker that aborts each open transaction, and a reset of another cluster's
 /// producers.
 pub(crate) fn tail(backup: &PartitionBackup, log: LoadedLog, epoch: i32) -> Bytes {
-    let LoadedLog { end_offset: log_end, last_epoch, mut open, has_producers, is_read_only } = log;
+    let LoadedLog { end_offset: log_end, last_epoch, has_producers, is_read_only, seal, .. } = log;
+    let (mut open, copied_end) = (log.open, log.first_local_offset.unwrap_or(i64::MAX));
     let timestamp_ms = backup.segments.last().map_or(0, |last| last.uploaded_ms);
     let mut bytes = Vec::new();
     if log_end < backup.end_offset {
@@ -43,11 +49,16 @@ pub(crate) fn tail(backup: &PartitionBackup, log: LoadedLog, epoch: i32) -> Byte
         open.clear();
     }
     open.sort_by_key(|transaction| transaction.first_offset);
-    let aborts = open.iter().map(|transaction| transaction.abort_marker(timestamp_ms));
+    let aborts = open.iter().map(|transaction| match seal {
+        SealForm::Epoch if transaction.first_offset < copied_end => {
+            transaction.sealing_marker(timestamp_ms)
+        }
+        _ => transaction.abort_marker(timestamp_ms),
+    });
     // A load can be interrupted between the aborts and the reset.
     let lacks_reset = log_end <= backup.end_offset || (last_epoch == epoch && has_producers);
-    let reset =
-        (backup.has_foreign_producers && lacks_reset).then(|| producer_reset_batch(timestamp_ms));
+    let reset = (backup.has_foreign_producers && lacks_reset && seal == SealForm::Record)
+        .then(|| producer_reset_batch(timestamp_ms));
     for (offset, mut batch) in (log_end.max(backup.end_offset)..).zip(aborts.chain(reset)) {
         batch.set_base_offset(offset);
         batch.set_partition_leader_epoch(epoch);
@@ -112,6 +123,16 @@ mod tests {
         let header = RecordBatch::parse(&reset).unwrap().header;
         assert!(header.is_control() && !header.has_producer() && header.base_offset == 11);
         assert_eq!(tail_of_copy(loaded(10, &[1])), [tail_of(10, &[1]), reset].concat());
+    }
+
+    #[test]
+    fn seal_by_epoch_adds_only_abort_markers() {
+        let copy = |open: &[i64]| LoadedLog { seal: SealForm::Epoch, ..loaded(10, open) };
+        assert!(tail_of_copy(copy(&[])).is_empty());
+        let (tail, marker) = (tail_of_copy(copy(&[1])), copy(&[1]).open[0].sealing_marker(0));
+        assert_eq!(tail[barnabas_records::HEADER_LEN..], *marker.parts()[1]);
+        let local = LoadedLog { first_local_offset: Some(1), ..copy(&[1]) };
+        assert_eq!(tail_of_copy(local), tail_of(10, &[1]), "local producers stay fenced");
     }
 
     #[test]

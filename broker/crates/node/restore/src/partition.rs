@@ -124,12 +124,16 @@ impl PartitionLoad<'_> {
     /// Appends the tail, commits the log and syncs it.
     async fn finish(&self) -> Result<(), RestoreError> {
         let (log, backup) = (&self.replica.log, self.backup);
+        let link = self.replica.settings().link;
+        let first_local = link.and_then(|it| log.first_epoch_from(it.epoch_floor));
         let loaded = LoadedLog {
             end_offset: log.end_offset(),
             last_epoch: log.latest_epoch().map_or(-1, |latest| latest.epoch),
             open: log.open_transactions(),
             has_producers: log.producer_count() > 0,
             is_read_only: self.replica.settings().is_read_only(),
+            seal: link.map(|it| it.seal).unwrap_or_default(),
+            first_local_offset: first_local.map(|it| it.start_offset),
         };
         let tail = batches::tail(backup, loaded, self.epoch);
         self.append(self.uncommitted(tail)).await?;

@@ -117,5 +117,7 @@ fn metadata_of(topic: &TopicBackup) -> RestoredTopic {
         configs: topic.configs.clone(),
         replication_factor: i16::try_from(topic.replication_factor).unwrap_or(i16::MAX),
         leader_epochs: topic.partitions.iter().map(|partition| partition.leader_epoch).collect(),
+        copy_ends: (topic.partitions.iter().any(|it| it.has_foreign_producers))
+            .then(|| topic.partitions.iter().map(|it| it.end_offset).collect()),
     }
 }

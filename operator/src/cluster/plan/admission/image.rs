@@ -25,7 +25,7 @@ pub(crate) struct UnverifiedImage {
 /// The feature for which an image is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ImageFeature {
-    Extensions,
+    Extensions { level: i16 },
     Console,
 }
 
@@ -72,9 +72,11 @@ pub(crate) fn withhold(
         let message = format!("image {image} is held until {EXTENSIONS_FEATURE} is 0. {skip}");
         return (spec, Health::reconciling(Reason::DisablingExtensions, message));
     }
+    let release =
+        if unverified.feature == (ImageFeature::Extensions { level: 1 }) { "0.4" } else { "0.5" };
     let message = format!(
-        "image {image} is held, because it may lack {EXTENSIONS_FEATURE}: use Barnabas 0.4 or \
-         later, or set spec.extensions to Disabled. {skip}"
+        "image {image} is held, because it may lack {EXTENSIONS_FEATURE}: use Barnabas {release} \
+         or later, or set spec.extensions to Disabled. {skip}"
     );
     (spec, Health::stalled(Reason::ImageCheckFailed, message))
 }

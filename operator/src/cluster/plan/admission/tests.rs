@@ -58,7 +58,8 @@ fn later_checks_examine_only_what_earlier_ones_admit() {
     };
     assert_eq!(next(&checks), (CheckKind::Image, true, true));
     let failure = Some("no such command".to_owned());
-    checks.image = Some(Some(UnverifiedImage { feature: ImageFeature::Extensions, failure }));
+    checks.image =
+        Some(Some(UnverifiedImage { feature: ImageFeature::Extensions { level: 1 }, failure }));
     assert_eq!(next(&checks), (CheckKind::Bucket, false, true));
     checks.bucket = Some(Some(Health::stalled(Reason::BucketCheckFailed, "access denied")));
     assert_eq!(next(&checks), (CheckKind::Certificates, false, false));
@@ -72,7 +73,8 @@ fn no_combination_of_holds_delays_revocation() {
         let has = |bit: u32| causes >> bit & 1 == 1;
         let mut checks = passed();
         let failure = Some("failed".to_owned());
-        let unverified = UnverifiedImage { feature: ImageFeature::Extensions, failure };
+        let unverified =
+            UnverifiedImage { feature: ImageFeature::Extensions { level: 1 }, failure };
         checks.image = Some(has(0).then_some(unverified));
         checks.bucket = Some(has(1).then(|| Health::stalled(Reason::BucketCheckFailed, "denied")));
         let conflict = has(2).then(|| Conflict::SecretRejected { why: "quota".to_owned() });

@@ -79,7 +79,9 @@ impl Controller {
             );
             return ControllerResult::new(Vec::new(), response);
         }
-        if let Err(error) = self.check_release(request.features.iter().map(|it| &it.name)) {
+        if let Err(error) = self
+            .check_release(request.features.iter().map(|it| (&it.name, it.max_supported_version)))
+        {
             response.error_code = error.code;
             response.error_message = Some(error.message);
             return ControllerResult::new(Vec::new(), response);
@@ -137,19 +139,22 @@ impl Controller {
         self.check_log_dirs(request)?;
         self.check_features(request)?;
         self.check_kafka_broker(request)?;
-        self.check_release(request.features.iter().map(|it| &it.name))
+        self.check_release(request.features.iter().map(|it| (&it.name, it.max_supported_version)))
     }
 
     /// Rejects releases that cannot read the formats in use, or would not enforce tenants.
     fn check_release<'a>(
         &self,
-        features: impl Iterator<Item = &'a String> + Clone,
+        max_levels: impl Iterator<Item = (&'a String, i16)> + Clone,
     ) -> Result<(), ApiError> {
-        if self.state.has_extensions() && !features.clone().any(|name| name == EXTENSIONS_FEATURE) {
-            let message = format!("{EXTENSIONS_FEATURE} is raised: lower it, or upgrade this node");
+        let level = self.state.extensions_level();
+        let supported = max_levels.clone().find(|(name, _)| *name == EXTENSIONS_FEATURE);
+        if supported.map_or(0, |(_, max)| max) < level {
+            let message =
+                format!("{EXTENSIONS_FEATURE} is {level}: lower it, or upgrade this node");
             return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
         }
-        let software = NodeSoftware::of(features);
+        let software = NodeSoftware::of(max_levels.map(|(name, _)| name));
         let format = self.state.format_version();
         if software == NodeSoftware::EarlyBarnabas && format > FormatVersion::V0_3 {
             let (name, level) = (FormatVersion::FEATURE, format.level());

@@ -6,6 +6,7 @@ use barnabas_metadata::feature::{
     FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, feature,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
+use barnabas_metadata::link::SealForm;
 use barnabas_metadata::record::{ClearElrRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord};
 use barnabas_metadata::{
     EXTENSIONS_FEATURE, FormatVersion, NodeSoftware, OWN_FEATURES, extensions_record,
@@ -128,7 +129,7 @@ impl Controller {
         let current = match name {
             KRAFT_VERSION => self.config.quorum.kraft_version,
             FormatVersion::FEATURE => self.state.format_version().level(),
-            EXTENSIONS_FEATURE => i16::from(self.state.has_extensions()),
+            EXTENSIONS_FEATURE => self.state.extensions_level(),
             _ => self.state.features.level(name),
         };
         if level < 0 {
@@ -142,13 +143,16 @@ impl Controller {
             if has_copies && level < current && upgrade_type != UpgradeType::UnsafeDowngrade {
                 return Err(format!(
                     "on topics that a link has copied, older nodes can drop the records of \
-                     producers that predate the cut-over. Restart those producers, transactional \
-                     ones with a new transactional.id, then run `barnabas feature downgrade \
-                     --unsafe {name}=0`"
+                     producers that predate the cut-over, even if you raise the level again. \
+                     Restart those producers, transactional ones with a new transactional.id, \
+                     then run `barnabas feature downgrade --unsafe {name}=0`"
                 ));
             }
         } else {
             self.check_supported(name, level)?;
+        }
+        if name == EXTENSIONS_FEATURE && (1..current).contains(&level) {
+            self.check_seals_readable(level)?;
         }
         if level > current && name == FormatVersion::FEATURE {
             self.check_format_upgrade()?;
@@ -180,6 +184,20 @@ impl Controller {
             return Err("this downgrade would lose metadata and is not supported".to_owned());
         }
         Ok(level != current)
+    }
+
+    fn check_seals_readable(&self, level: i16) -> Result<(), String> {
+        let unreadable = self.state.links.topics().filter(|it| it.seal != SealForm::Record);
+        let topics = unreadable.filter_map(|it| self.state.topics.by_id(it.topic_id));
+        let names: Vec<&str> = topics.take(NAMES_MAX).map(|it| &*it.name).collect();
+        if names.is_empty() || SealForm::at_level(level) == SealForm::Epoch {
+            return Ok(());
+        }
+        Err(format!(
+            "Barnabas 0.4.0 would misread the cut-over of these topics, so first delete them or \
+             lower the level to 0: {}",
+            names.join(", ")
+        ))
     }
 
     fn check_extensions_unused(&self) -> Result<(), String> {

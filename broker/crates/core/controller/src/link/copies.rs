@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_metadata::image::TopicImage;
-use barnabas_metadata::link::{Link, LinkPhase, LinkedTopic, NewTopic, SCHEMAS_TOPIC, TopicAccess};
+use barnabas_metadata::link::{
+    Link, LinkPhase, LinkedTopic, NewTopic, SCHEMAS_TOPIC, SealForm, TopicAccess,
+};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_metadata::restore::LEADER_EPOCH_GAP;
 use barnabas_wire::ErrorCode;
@@ -61,6 +63,7 @@ impl Controller {
             source_cluster_id: source.ok_or_else(|| illegal_step(link))?,
             source_topic_id: new.source_topic_id,
             epoch_floor: epoch_floor(new.source_epoch)?,
+            seal: SealForm::default(),
             configs: new.configs.clone(),
             caught_up_ms: batch.now_ms,
             ..LinkedTopic::default()

@@ -2,8 +2,8 @@
 
 use barnabas_metadata::image::TopicImage;
 use barnabas_metadata::link::{
-    Cutover, Link, LinkPhase, LinkedTopic, MAX_CHANGES, Problem, Reason, TopicAccess, TopicChange,
-    TopicStep,
+    Cutover, Link, LinkPhase, LinkedTopic, MAX_CHANGES, Problem, Reason, SealForm, TopicAccess,
+    TopicChange, TopicStep,
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
@@ -105,7 +105,13 @@ impl Controller {
                 let subject = topic.name.to_string();
                 linked.fault.get_or_insert(Problem { reason: fault.reason, subject, message });
             }
-            (TopicStep::Seal, Mirroring) if is_stopping => linked.access = Sealing,
+            (TopicStep::Seal, Mirroring) if is_stopping => {
+                // Logs that were backed up during a cut-over may have its seal.
+                if linked.fault.as_ref().is_none_or(|it| it.reason != Reason::Restored) {
+                    linked.seal = SealForm::at_level(self.state.extensions_level());
+                }
+                linked.access = Sealing;
+            }
             (TopicStep::Release(cutovers), Sealing) => {
                 let mut sorted = cutovers.clone();
                 sorted.sort_by_key(|it| it.partition);

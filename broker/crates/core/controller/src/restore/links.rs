@@ -4,9 +4,12 @@
 //! logs may lack records that the promotion had waited for.
 
 use barnabas_metadata::link::{
-    Cutover, DesiredState, Link, LinkPhase, LinkedTopic, Problem, Reason, TopicAccess,
+    Cutover, DesiredState, Link, LinkPhase, LinkedTopic, Problem, Reason, SealForm, TopicAccess,
 };
+use barnabas_metadata::reserved::RESTORED_LINK;
+use barnabas_metadata::restore::LEADER_EPOCH_GAP;
 use barnabas_metadata::{Image, MetadataRecord};
+use barnabas_wire::Uuid;
 
 use super::{RestoredCluster, RestoredTopic};
 
@@ -46,6 +49,33 @@ pub(super) fn topic_records(
     let mut records = vec![linked.record()];
     records.extend(Cutover::records(topic.id, &backup.image.links.cutovers(topic.id)));
     records
+}
+
+/// The records that end a copy which is restored as the ordinary topic `topic_id`, and the epoch
+/// above which all of its partitions must start. Without them, the loader appends a producer reset.
+pub(super) fn seal_of_copy(
+    state: &Image,
+    topic: &RestoredTopic,
+    topic_id: Uuid,
+) -> (i32, Vec<MetadataRecord>) {
+    let seal = SealForm::at_level(state.extensions_level());
+    let Some(ends) = topic.copy_ends.as_ref().filter(|_| seal == SealForm::Epoch) else {
+        return (0, Vec::new());
+    };
+    let last_epoch = topic.leader_epochs.iter().copied().fold(0, i32::max);
+    let linked = LinkedTopic {
+        topic_id,
+        link: RESTORED_LINK.to_owned(),
+        access: TopicAccess::Released,
+        epoch_floor: last_epoch.saturating_add(LEADER_EPOCH_GAP),
+        seal,
+        ..LinkedTopic::default()
+    };
+    let cutover = |(partition, &offset)| Cutover { partition, offset, ..Cutover::default() };
+    let cutovers: Vec<_> = (0..).zip(ends).map(cutover).collect();
+    let mut records = vec![linked.record()];
+    records.extend(Cutover::records(topic_id, &cutovers));
+    (last_epoch, records)
 }
 
 fn restored(saved: &Link) -> Link {

@@ -42,7 +42,7 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
             Some((StoredEntry::SignOuts, user)) => !state.sign_outs.contains(user),
             Some((StoredEntry::Link(_), _)) => false,
             None if config.name == EXTENSIONS_FEATURE => {
-                backup.has_extensions() && !state.has_extensions()
+                backup.extensions_level() > state.extensions_level()
             }
             None => is_missing_config(state, config),
         },

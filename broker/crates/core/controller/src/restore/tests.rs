@@ -32,6 +32,7 @@ fn saved_topic(partitions: usize) -> RestoredTopic {
         configs: configs.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         replication_factor: 3,
         leader_epochs: vec![5; partitions],
+        copy_ends: None,
     }
 }
 
@@ -368,6 +369,23 @@ fn restore_with_link(old: &Cluster, topic: &str) -> Cluster {
     let mut cluster = with_source(Cluster::new(2));
     restore_all(&mut cluster, RestoredCluster { image, topics, ..backup(1) });
     cluster
+}
+
+#[test]
+fn restored_copy_is_sealed_by_its_epoch_from_level_2() {
+    for (level, expected) in [(1, None), (2, Some(10_009))] {
+        let mut cluster = Cluster::new(1);
+        cluster.controller.apply(&[extensions_record(level)]).unwrap();
+        let (leader_epochs, copy_ends) = (vec![5, 9], Some(vec![3, 4]));
+        let topic = RestoredTopic { leader_epochs, copy_ends, ..saved_topic(2) };
+        let request = RestoreRequest::Topic { topic, generation: 4, validate_only: false };
+        let id = send(&mut cluster, request).unwrap().unwrap();
+        let links = &cluster.controller.state().links;
+        assert_eq!(links.topic(id).map(|it| it.epoch_floor), expected);
+        assert_eq!(links.cutovers(id).last().map(|it| it.offset), expected.map(|_| 4));
+        assert_eq!(cluster.partition("t").leader_epoch, expected.unwrap_or(10_005));
+        assert!(!cluster.controller.state().is_read_only("t"));
+    }
 }
 
 #[test]

@@ -80,12 +80,15 @@ impl Controller {
         let mut records: Vec<_> = finished.into_iter().map(TopicRestore::removal).collect();
         records.push(source.record(id));
         records.extend(topic_records(topic, id));
+        let (last_epoch, seal) = links::seal_of_copy(&self.state, topic, id);
+        records.extend(seal);
         let room = RECORDS_PER_OPERATION_MAX.saturating_sub(records.len());
         if topic.leader_epochs.len() > room {
             let message = format!("the topic has over {room} partitions: restore a whole cluster");
             return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
         }
-        records.extend(self.restoring_partitions(topic, id, 0, room, &mut self.total_loads())?);
+        let mut loads = self.total_loads();
+        records.extend(self.restoring_partitions(topic, id, last_epoch, room, &mut loads)?);
         UsageLedger::default().admit(&self.state, &topic.name, &records)?;
         Ok((records, id))
     }

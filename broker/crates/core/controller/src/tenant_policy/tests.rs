@@ -187,6 +187,7 @@ fn checks_restored_topic() {
             configs: Default::default(),
             replication_factor: 1,
             leader_epochs: vec![0],
+            copy_ends: None,
         };
         let request = RestoreRequest::Topic { topic, generation: 1, validate_only: false };
         call(cluster, request).err().map(|error| error.code)

@@ -67,6 +67,11 @@ impl LinksImage {
         self.0.topics_by_link.get(link).map(Topics::values).into_iter().flatten()
     }
 
+    /// All topics that are or were copies, in id order.
+    pub fn topics(&self) -> impl Iterator<Item = &Arc<LinkedTopic>> {
+        self.0.topics.values()
+    }
+
     /// The cut-over points of a released topic, by partition.
     #[must_use]
     pub fn cutovers(&self, id: Uuid) -> Vec<Cutover> {

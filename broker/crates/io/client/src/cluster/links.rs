@@ -38,7 +38,7 @@ impl Client {
                 let resource = format!("link {name}");
                 Rejection { resource, code: ErrorCode::INVALID_CONFIG, message }
             })?;
-            self.set_extensions_level(1).await?;
+            self.enable_extensions().await?;
         }
         self.store_link(name, definition, expected).await
     }

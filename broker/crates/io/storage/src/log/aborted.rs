@@ -25,7 +25,9 @@ impl Recovery<'_> {
                 Ok(())
             };
             // Recovery handles corruption.
-            if let Err(WalkError::Disk(error)) = replay(&mut producers, segment, index) {
+            if let Err(WalkError::Disk(error)) =
+                replay(&mut producers, segment, self.local_from, index)
+            {
                 return Err(error.into());
             }
             producers.on_high_watermark(producers.end());

@@ -4,7 +4,7 @@ use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 use barnabas_records::{BatchError, EncodedBatch, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
-use super::producers::{ProducerCheck, is_producer_reset};
+use super::producers::{ProducerCheck, Reset};
 use super::{AppendError, Log, LogConfig, View, Writer};
 use crate::disk::{DiskError, Severity};
 use crate::producer::Origin;
@@ -105,12 +105,10 @@ impl Log {
                 payload: &batch.bytes()[HEADER_LEN..],
             })
             .collect();
-        let (mut rest, mut total) = (appending.as_slice(), None);
+        let (mut rest, mut total, floor) = (appending.as_slice(), None, self.config().epoch_floor);
         while !rest.is_empty() {
             let count = count_in_next_segment(&self.view.lock().unpoisoned(), rest);
-            let reset =
-                rest[..count].iter().position(|it| is_producer_reset(&it.header, it.payload));
-            let (part, later) = rest.split_at(reset.map_or(count, |at| at + 1));
+            let (part, later) = rest.split_at(count_until_reset(&rest[..count], floor));
             let info = *self.append(&mut writer, part, Origin::Replication, now_ms)?.info();
             total = Some(total.map_or(info, |before: AppendInfo| AppendInfo {
                 first_offset: before.first_offset,
@@ -189,6 +187,10 @@ impl Log {
         }
         self.touch();
         let config = self.config();
+        let rolled_at_floor = match config.epoch_floor.zip(batches.first()) {
+            Some((floor, first)) => self.cross_floor(writer, first, floor, now_ms)?,
+            None => false,
+        };
         let view = self.view.lock().unpoisoned().clone();
         let Some(mut info) = summary(batches, &view) else {
             return Err(BatchError::Truncated.into());
@@ -211,15 +213,10 @@ impl Log {
             }
             ProducerCheck::Accepted(checked) => checked,
         };
-        if writer.has_unsynced_topic_id && !is_seeded(Bug::SkipTopicIdSync) {
-            // Records that outlive their topic id would pass for those of a recreated topic.
-            let dir = self.partition_dir();
-            self.sync_for_append(|| dir.sync_topic_id())?;
-            self.sync_for_append(|| dir.disk().sync_dir(&dir.dir()))?;
-            writer.has_unsynced_topic_id = false;
-        }
+        self.sync_topic_id(writer)?;
         info.rolled = self.roll_if_due(writer, &view, &info, &config, now_ms)?;
         let view = if info.rolled { self.view.lock().unpoisoned().clone() } else { view };
+        info.rolled |= rolled_at_floor;
         let active = view.active();
         if checked.has_abort() {
             active.load_aborted()?;
@@ -231,8 +228,7 @@ impl Log {
             }
         })?;
         self.view.lock().unpoisoned().end = info.log_end_offset;
-        let is_reset = checked.ends_with_reset;
-        self.update_producers(checked, active, info.log_end_offset);
+        let is_reset = self.update_producers(checked, active, info.log_end_offset);
         // Apache Kafka and 0.3.0 ignore a reset that they replay. They start from a snapshot, and
         // keep those at segment bases. The append has succeeded even if the roll fails.
         if is_reset && let Err(error) = self.roll_locked(writer, info.log_end_offset, now_ms) {
@@ -240,6 +236,17 @@ impl Log {
             tracing::warn!(%partition, %error, "failed to roll the log after a producer reset");
         }
         Ok(Appended::Written(info))
+    }
+
+    /// Records that outlive their topic id would pass for those of a recreated topic.
+    fn sync_topic_id(&self, writer: &mut Writer) -> Result<(), DiskError> {
+        if writer.has_unsynced_topic_id && !is_seeded(Bug::SkipTopicIdSync) {
+            let dir = self.partition_dir();
+            self.sync_for_append(|| dir.sync_topic_id())?;
+            self.sync_for_append(|| dir.disk().sync_dir(&dir.dir()))?;
+            writer.has_unsynced_topic_id = false;
+        }
+        Ok(())
     }
 
     fn roll_if_due(
@@ -265,7 +272,10 @@ impl Log {
     }
 
     /// A failed sync fails the log, as in [`Log::flush`].
-    fn sync_for_append(&self, sync: impl Fn() -> Result<(), DiskError>) -> Result<(), DiskError> {
+    pub(super) fn sync_for_append(
+        &self,
+        sync: impl Fn() -> Result<(), DiskError>,
+    ) -> Result<(), DiskError> {
         sync().inspect_err(|error| {
             if !matches!(error.severity(), Severity::Full | Severity::Transient) {
                 self.fail();
@@ -291,6 +301,18 @@ fn count_in_next_segment(view: &View, batches: &[PendingBatch<'_>]) -> usize {
         base = next_base(view.end, header.base_offset, header.last_offset());
     }
     1 + rest.partition_point(|batch| can_hold(base, batch.header.last_offset()))
+}
+
+/// The number of leading batches before the first point at which the producers may be reset.
+fn count_until_reset(batches: &[PendingBatch<'_>], floor: Option<i32>) -> usize {
+    let is_local = |it: &PendingBatch<'_>| {
+        floor.is_some_and(|floor| it.header.partition_leader_epoch >= floor)
+    };
+    let last = batches.windows(2).position(|pair| {
+        Reset::of(&pair[0].header, pair[0].payload).is_some()
+            || is_local(&pair[0]) != is_local(&pair[1])
+    });
+    last.map_or(batches.len(), |at| at + 1)
 }
 
 /// `None` if there are no batches.

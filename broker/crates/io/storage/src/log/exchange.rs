@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Log, LogError, ReadError, ReadRequest};
+use super::{Log, LogConfig, LogError, ReadError, ReadRequest};
 
 /// The result of [`Log::copy_from`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +32,10 @@ impl Log {
         now_ms: i64,
     ) -> Result<Copied, CopyError> {
         let (start, end) = (source.start_offset(), source.end_offset());
+        let (config, epoch_floor) = (self.config(), source.config().epoch_floor);
+        if config.epoch_floor != epoch_floor {
+            self.set_config(LogConfig { epoch_floor, ..LogConfig::clone(&config) });
+        }
         if self.end_offset() < start {
             self.truncate_fully_and_start_at(start, now_ms)?;
         }
@@ -131,9 +135,12 @@ impl Log {
         swap(&mut *epochs, &mut *other_epochs);
         swap(&mut *producers, &mut *others);
         swap(&mut *view, &mut *other_view);
-        let point = other.recovery_point.load(Ordering::Acquire);
-        let point = self.recovery_point.swap(point, Ordering::AcqRel);
-        other.recovery_point.store(point, Ordering::Release);
+        for (own, others) in
+            [(&self.recovery_point, &other.recovery_point), (&self.local_from, &other.local_from)]
+        {
+            let offset = own.swap(others.load(Ordering::Acquire), Ordering::AcqRel);
+            others.store(offset, Ordering::Release);
+        }
         for (own, others) in
             [(&self.failed, &other.failed), (&self.has_remote_file, &other.has_remote_file)]
         {

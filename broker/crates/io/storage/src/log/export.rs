@@ -93,7 +93,8 @@ impl Log {
             let mut slice = LogSlice { ranges: Vec::new(), index, truncations };
             for (number, segment) in view.segments.iter().enumerate().skip(view.floor(from)) {
                 let until = view.end_of(number).min(request.until);
-                slice.add_segment(segment, &ExportRequest { until, ..request }, &mut producers)?;
+                let part = ExportRequest { until, ..request };
+                slice.add_segment(segment, &part, &mut producers, self.local_from())?;
                 let is_full = slice.index.end_offset < until || slice.ranges.len() == FILES_MAX;
                 if is_full || until == request.until {
                     break;
@@ -148,7 +149,7 @@ impl Log {
             if segment.base().max(producers.end()) >= offset {
                 break;
             }
-            replay_below(&mut producers, segment, offset, |_| Ok(()))?;
+            replay_below(&mut producers, segment, offset, self.local_from(), |_| Ok(()))?;
         }
         Ok(producers)
     }
@@ -171,6 +172,7 @@ impl LogSlice {
         segment: &Segment,
         request: &ExportRequest<'_>,
         producers: &mut Producers,
+        local_from: i64,
     ) -> Result<(), WalkError> {
         let index = &mut self.index;
         let from = std::mem::replace(&mut index.end_offset, request.until);
@@ -186,7 +188,7 @@ impl LogSlice {
                 break;
             }
             add_batch(index, header);
-            replay_parsed(producers, &batch);
+            replay_parsed(producers, &batch, local_from);
             len += header.size();
         }
         if len > 0 {

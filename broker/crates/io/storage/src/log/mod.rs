@@ -7,6 +7,7 @@ mod aborted;
 mod append;
 mod clean;
 mod convert;
+mod crossing;
 mod epochs;
 mod error;
 mod exchange;
@@ -93,6 +94,8 @@ pub struct Log {
     high_watermark: AtomicI64,
     /// The bucket has every record below this offset, or [`NOT_UPLOADED`].
     uploaded: AtomicI64,
+    /// The offset of the [`crossing`] marker. Changes under the writer lock.
+    local_from: AtomicI64,
     /// See [`Log::awaits_upload`].
     awaits_upload: AtomicBool,
     /// The [`remote_file`] may exist. Changes under the writer lock.

@@ -10,7 +10,8 @@ use super::files::{ScannedDir, clean_up};
 use super::recovery::{RecoveredLog, Recovery};
 use super::view::View;
 use super::{
-    Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, remote_file, roll_marker,
+    Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, crossing, remote_file,
+    roll_marker,
 };
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, PartitionDir};
@@ -50,11 +51,12 @@ impl Log {
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
-        let markers = scanned.entries.iter().filter_map(|entry| roll_marker::parse(&entry.name));
-        let marker = markers.min().unwrap_or(roll_marker::ABSENT);
+        let names = || scanned.entries.iter().map(|entry| entry.name.as_str());
+        let marker = names().filter_map(roll_marker::parse).min().unwrap_or(roll_marker::ABSENT);
+        let local_from = names().find_map(crossing::parse).unwrap_or(crossing::ABSENT);
         let contiguous_from = if options.is_never_compacted { 0 } else { marker };
-        recovery.contiguous_from = contiguous_from;
-        let has_file = scanned.entries.iter().any(|entry| entry.name == epoch::EPOCH_FILE);
+        (recovery.contiguous_from, recovery.local_from) = (contiguous_from, local_from);
+        let has_file = names().any(|name| name == epoch::EPOCH_FILE);
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
@@ -90,6 +92,7 @@ impl Log {
             recovery_point: AtomicI64::new(opened.recovery_point),
             high_watermark: AtomicI64::new(opened.start),
             uploaded: AtomicI64::new(NOT_UPLOADED),
+            local_from: AtomicI64::new(local_from),
             awaits_upload: AtomicBool::new(false),
             has_remote_file: AtomicBool::new(remote.is_some()),
             truncations: AtomicU64::new(0),

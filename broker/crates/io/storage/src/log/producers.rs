@@ -10,7 +10,7 @@ use crate::disk::{DiskError, OpenMode, PartitionDir, read_file, write_atomically
 use crate::index::AbortedTxn;
 use crate::producer::{
     BatchMeta, CompletedTxn, Marker, OpenTransaction, Origin, ProducerAppend, ProducerEntry,
-    ProducerError, Producers, SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode,
+    ProducerError, Producers, SEALING_EPOCH, SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode,
 };
 use crate::segment::{PendingBatch, Segment, Suffix, file_name};
 
@@ -26,8 +26,31 @@ pub(super) enum ProducerCheck {
 pub(super) struct ProducerUpdates {
     appends: BTreeMap<i64, ProducerAppend>,
     completed: Vec<CompletedTxn>,
-    /// The last batch is a producer reset.
-    pub(super) ends_with_reset: bool,
+    /// Set if the last batch is one.
+    reset: Option<Reset>,
+}
+
+/// A batch that ends the producers of another cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reset {
+    /// A [`ControlType::ProducerReset`].
+    Record,
+    /// An [`OpenTransaction::sealing_marker`], which counts if it ends the last open transaction.
+    Marker,
+}
+
+impl Reset {
+    pub(super) fn of(header: &BatchHeader, payload: &[u8]) -> Option<Self> {
+        if !header.is_control() {
+            return None;
+        }
+        if header.has_producer() {
+            let marker = read_marker(header, payload)?;
+            return (marker.coordinator_epoch == SEALING_EPOCH).then_some(Self::Marker);
+        }
+        let kind = ControlType::from_key(Records::new(*header, payload).next()?.ok()?.key?)?;
+        (kind == ControlType::ProducerReset).then_some(Self::Record)
+    }
 }
 
 impl ProducerUpdates {
@@ -42,8 +65,8 @@ impl ProducerUpdates {
         payload: &[u8],
         origin: Origin,
     ) -> Result<(), ProducerError> {
+        self.reset = Reset::of(header, payload);
         if !header.has_producer() {
-            self.ends_with_reset = is_producer_reset(header, payload);
             return Ok(());
         }
         let id = header.producer_id;
@@ -65,9 +88,13 @@ pub(super) fn affects_producers(header: &BatchHeader) -> bool {
     header.has_producer() || header.is_control()
 }
 
-pub(super) fn is_producer_reset(header: &BatchHeader, payload: &[u8]) -> bool {
-    let kind = || ControlType::from_key(Records::new(*header, payload).next()?.ok()?.key?);
-    header.is_control() && !header.has_producer() && kind() == Some(ControlType::ProducerReset)
+/// Forgets all producers, unless a transaction is open. Returns whether none is.
+pub(super) fn reset_if_idle(producers: &mut Producers) -> bool {
+    let is_idle = producers.in_transaction().next().is_none();
+    if is_idle && !is_seeded(Bug::LinkKeepsProducers) {
+        producers.reset();
+    }
+    is_idle
 }
 
 /// The end-of-transaction marker of a control batch; `None` for other control batches.
@@ -81,8 +108,14 @@ pub(super) fn read_marker(header: &BatchHeader, payload: &[u8]) -> Option<Marker
     Some(Marker { kind, coordinator_epoch })
 }
 
-/// Applies updates; returns the aborted transactions to index.
-pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Vec<AbortedTxn> {
+/// The effects of [`apply`] outside the producer state.
+pub(super) struct Applied {
+    /// The transactions to index.
+    pub(super) aborted: Vec<AbortedTxn>,
+    is_reset: bool,
+}
+
+pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Applied {
     for append in updates.appends.into_values() {
         producers.update(append);
     }
@@ -98,10 +131,11 @@ pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Vec<
         }
         producers.complete(txn);
     }
-    if updates.ends_with_reset && !is_seeded(Bug::LinkKeepsProducers) {
+    if updates.reset == Some(Reset::Record) && !is_seeded(Bug::LinkKeepsProducers) {
         producers.reset();
     }
-    aborted
+    let is_reset = updates.reset.is_some_and(|it| it == Reset::Record || reset_if_idle(producers));
+    Applied { aborted, is_reset }
 }
 
 impl Log {
@@ -132,19 +166,21 @@ impl Log {
         Ok(ProducerCheck::Accepted(updates))
     }
 
+    /// Returns whether the producers were reset.
     pub(super) fn update_producers(
         &self,
         updates: ProducerUpdates,
         active: &Segment,
         log_end: i64,
-    ) {
+    ) -> bool {
         let mut producers = self.producers.lock().unpoisoned();
-        let aborted = apply(&mut producers, updates);
+        let Applied { aborted, is_reset } = apply(&mut producers, updates);
         producers.set_end(log_end);
         drop(producers);
         for txn in aborted {
             active.add_aborted(txn);
         }
+        is_reset
     }
 
     /// The first offset of the earliest open or unreplicated transaction. The last stable offset is
@@ -194,6 +230,12 @@ impl Log {
         self.producers.lock().unpoisoned().get(producer_id).cloned()
     }
 
+    /// The offset of the last record of any known producer. Does not block.
+    #[must_use]
+    pub fn last_produced_offset(&self) -> Option<i64> {
+        self.producers.lock().unpoisoned().entries().map(ProducerEntry::last_offset).max()
+    }
+
     /// The number of known producers. Does not block.
     #[must_use]
     pub fn producer_count(&self) -> usize {
@@ -221,16 +263,17 @@ impl Log {
 
     /// Writes a producer snapshot at the log end offset, unless it already exists.
     pub(super) fn take_snapshot(&self, writer: &mut Writer) -> Result<(), DiskError> {
+        let end = self.producers.lock().unpoisoned().end();
+        let exists = writer.snapshot.map_or(end == self.start_offset(), |taken| end <= taken);
+        if exists { Ok(()) } else { self.write_snapshot(writer) }
+    }
+
+    /// Writes or replaces the producer snapshot at the log end offset.
+    pub(super) fn write_snapshot(&self, writer: &mut Writer) -> Result<(), DiskError> {
         let (content, end) = {
             let producers = self.producers.lock().unpoisoned();
-            if writer.snapshot.is_some_and(|taken| producers.end() <= taken) {
-                return Ok(());
-            }
             (encode(producers.entries()), producers.end())
         };
-        if writer.snapshot.is_none() && end == self.start_offset() {
-            return Ok(());
-        }
         let path = self.partition_dir().path(&file_name(end, Suffix::Snapshot));
         write_atomically(self.partition_dir().disk(), &path, &content, false)?;
         let has_older = writer.snapshot.replace(end).is_some();

@@ -44,6 +44,8 @@ pub(super) struct Recovery<'a> {
     pub(super) unindexed: BTreeSet<i64>,
     /// The offset above which a gap between segments cannot come from compaction.
     pub(super) contiguous_from: i64,
+    /// The offset of the [`crossing`](super::crossing) marker.
+    pub(super) local_from: i64,
     has_unsynced_gap: bool,
     /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
@@ -92,6 +94,7 @@ impl<'a> Recovery<'a> {
             remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
             contiguous_from: super::roll_marker::ABSENT,
+            local_from: super::crossing::ABSENT,
             has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,
@@ -316,7 +319,8 @@ impl<'a> Recovery<'a> {
                 }
                 Ok(())
             };
-            replay(producers, segment, index).map_err(|error| self.walk_error(error))?;
+            replay(producers, segment, self.local_from, index)
+                .map_err(|error| self.walk_error(error))?;
             segment.release()?;
         }
         producers.set_end(end);

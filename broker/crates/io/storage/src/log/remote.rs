@@ -74,6 +74,7 @@ impl Log {
         if self.has_failed() {
             return Err(LogError::Offline);
         }
+        self.remove_crossing()?;
         if self.end_offset() >= end {
             self.start_at_locked(&mut writer, log_start, now_ms)?;
         }
@@ -92,7 +93,8 @@ impl Log {
         }
         self.record_truncation();
         self.mark_accessed();
-        Ok(self.replace_with(&mut writer, state, now_ms).inspect_err(|_| self.fail())?)
+        self.replace_with(&mut writer, state, now_ms).inspect_err(|_| self.fail())?;
+        Ok(self.mark_if_local()?)
     }
 
     fn replace_with(

@@ -2,7 +2,7 @@
 
 use barnabas_records::{BatchHeader, HEADER_LEN, RecordBatch};
 
-use super::producers::{ProducerUpdates, affects_producers, apply};
+use super::producers::{ProducerUpdates, affects_producers, apply, reset_if_idle};
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::AbortedTxn;
 use crate::producer::{Origin, Producers};
@@ -12,12 +12,14 @@ use crate::segment::{PositionedBatch, Segment, Walk, WalkError};
 const MARKER_BYTES_MAX: usize = 4096;
 
 /// Applies the batches past the end of `producers`, passing each aborted transaction to `on_abort`.
+/// `local_from` is the offset of the log's [`crossing`](super::crossing).
 pub(super) fn replay(
     producers: &mut Producers,
     segment: &Segment,
+    local_from: i64,
     on_abort: impl FnMut(AbortedTxn) -> Result<(), DiskError>,
 ) -> Result<(), WalkError> {
-    replay_below(producers, segment, i64::MAX, on_abort)
+    replay_below(producers, segment, i64::MAX, local_from, on_abort)
 }
 
 /// Like [`replay`], but stops before the batch that contains `until`.
@@ -25,6 +27,7 @@ pub(super) fn replay_below(
     producers: &mut Producers,
     segment: &Segment,
     until: i64,
+    local_from: i64,
     mut on_abort: impl FnMut(AbortedTxn) -> Result<(), DiskError>,
 ) -> Result<(), WalkError> {
     let file = segment.file()?;
@@ -35,6 +38,7 @@ pub(super) fn replay_below(
         }
         // The log may start inside a batch.
         if placed.header.last_offset() >= producers.end() {
+            cross(producers, &placed.header, local_from);
             replay_batch(producers, file.as_ref(), &placed)?
                 .into_iter()
                 .try_for_each(&mut on_abort)?;
@@ -45,9 +49,17 @@ pub(super) fn replay_below(
 }
 
 /// Applies a committed batch that is in memory.
-pub(super) fn replay_parsed(producers: &mut Producers, batch: &RecordBatch) {
+pub(super) fn replay_parsed(producers: &mut Producers, batch: &RecordBatch, local_from: i64) {
+    cross(producers, &batch.header, local_from);
     apply_batch(producers, &batch.header, &batch.bytes()[HEADER_LEN..]);
+    producers.set_end(batch.header.next_offset());
     producers.on_high_watermark(batch.header.next_offset());
+}
+
+fn cross(producers: &mut Producers, next: &BatchHeader, local_from: i64) {
+    if (producers.end()..next.next_offset()).contains(&local_from) {
+        reset_if_idle(producers);
+    }
 }
 
 /// Applies a stored batch and returns the transactions that it aborts.
@@ -76,5 +88,5 @@ fn apply_batch(producers: &mut Producers, header: &BatchHeader, payload: &[u8]) 
     if let Err(error) = added {
         tracing::warn!(%error, "a stored batch conflicts with its producer's state");
     }
-    apply(producers, updates)
+    apply(producers, updates).aborted
 }

@@ -11,6 +11,7 @@ mod cleaning;
 mod closing;
 mod convert;
 mod crash;
+mod crossing;
 mod export;
 mod faults;
 mod gaps;

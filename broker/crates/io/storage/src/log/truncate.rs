@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
+use barnabas_bugs::{Bug, Unpoisoned, invariant, is_seeded};
 
 use super::producers::{list_snapshots, remove_snapshot};
 use super::replay::replay;
 use super::view::View;
-use super::{Log, LogError, Writer};
+use super::{Log, LogError, Writer, crossing};
 use crate::disk::DiskError;
 use crate::producer::Producers;
 use crate::segment::{Segment, WalkError};
@@ -39,11 +39,18 @@ impl Log {
             self.start_at_locked(&mut writer, offset.min(view.start), now_ms)?;
             return Ok(true);
         }
+        if self.local_from() == crossing::UNKNOWN {
+            self.remove_crossing()?;
+        }
         self.rewrite_remote_file(&view)?;
         let keep = view.floor(offset) + 1;
         let retained = Arc::new(view.segments[..keep].to_vec());
         let last = Arc::clone(&retained[keep - 1]);
         let end = last.base().max(last.end_below(offset).map_err(|e| self.walk_error(e))?);
+        if !invariant!(end <= offset, "{}: a truncation to {offset} ends at {end}", self.partition)
+        {
+            return Err(LogError::OutOfRange { offset, start: view.start, end: view.end });
+        }
         *self.view.lock().unpoisoned() =
             View { segments: retained, start: view.start.min(end), end };
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
@@ -195,7 +202,8 @@ impl Log {
                 continue;
             }
             // The aborted transactions are indexed already.
-            replay(&mut producers, segment, |_| Ok(())).map_err(|error| self.walk_error(error))?;
+            replay(&mut producers, segment, self.local_from(), |_| Ok(()))
+                .map_err(|error| self.walk_error(error))?;
         }
         producers.set_end(end);
         producers.on_high_watermark(self.high_watermark());

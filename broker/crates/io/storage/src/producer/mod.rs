@@ -13,8 +13,8 @@ pub use self::entry::{BatchMeta, ProducerEntry};
 pub use self::error::ProducerError;
 pub(crate) use self::snapshot::{SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode};
 pub(crate) use self::state::Producers;
-pub(crate) use self::transaction::CompletedTxn;
 pub use self::transaction::OpenTransaction;
+pub(crate) use self::transaction::{CompletedTxn, SEALING_EPOCH};
 
 #[cfg(test)]
 mod tests;

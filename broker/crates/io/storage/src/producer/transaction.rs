@@ -3,6 +3,9 @@
 use barnabas_records::control::end_txn_batch;
 use barnabas_records::{ControlType, EncodedBatch};
 
+/// The coordinator epoch of an [`OpenTransaction::sealing_marker`]. No coordinator has it.
+pub(crate) const SEALING_EPOCH: i32 = -0x4242;
+
 /// A transaction whose marker is being appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CompletedTxn {
@@ -34,8 +37,18 @@ impl OpenTransaction {
     /// producer epoch fences a producer that has outlived that cluster.
     #[must_use]
     pub fn abort_marker(&self, timestamp_ms: i64) -> EncodedBatch {
+        self.marker(self.coordinator_epoch.max(0), timestamp_ms)
+    }
+
+    /// Like [`Self::abort_marker`]. If it ends the last open transaction, the log also forgets its
+    /// producers.
+    #[must_use]
+    pub fn sealing_marker(&self, timestamp_ms: i64) -> EncodedBatch {
+        self.marker(SEALING_EPOCH, timestamp_ms)
+    }
+
+    fn marker(&self, coordinator_epoch: i32, timestamp_ms: i64) -> EncodedBatch {
         let epoch = self.producer_epoch.saturating_add(1);
-        let coordinator_epoch = self.coordinator_epoch.max(0);
         end_txn_batch(ControlType::Abort, self.producer_id, epoch, coordinator_epoch, timestamp_ms)
     }
 }

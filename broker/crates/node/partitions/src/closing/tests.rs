@@ -2,7 +2,7 @@ use std::path::Path;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{Delta, ImageChanges, Provenance};
-use barnabas_metadata::link::TopicAccess;
+use barnabas_metadata::link::{SealForm, TopicAccess};
 use barnabas_metadata::record::{MetadataRecord, PartitionRecord, TopicRecord};
 use barnabas_metrics::Metrics;
 use barnabas_records::{BatchBuilder, BatchOptions};
@@ -144,10 +144,11 @@ async fn seals_of_many_copies_survive_power_loss_after_one_sync() {
     stop(&disk, partitions).await;
     let partitions = lead(&disk, count, 1).await;
     let (replicas, clock) = (partitions.all(), partitions.clock().as_ref());
-    let link = LinkSettings { access: TopicAccess::Sealing, epoch_floor: 1, cutover_offset: None };
+    let (access, seal) = (TopicAccess::Sealing, SealForm::Record);
+    let link = LinkSettings { access, epoch_floor: 1, cutover_offset: None, seal };
     let before = disk.trace().len();
     for replica in &replicas {
-        let settings = Settings { link: Some(link), ..Settings::clone(&replica.settings()) };
+        let settings = Settings::clone(&replica.settings()).with_link(link);
         replica.apply_settings(Arc::new(settings), 0);
         replica.write_seal(1, clock).unwrap();
     }

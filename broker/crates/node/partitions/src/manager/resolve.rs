@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_metadata::image::{ConfigResource, PartitionImage};
-use barnabas_metadata::link::TopicAccess;
+use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::restore::suspends_retention;
 use barnabas_metadata::{FormatVersion, Image, LiveConfig, NodeSoftware};
 use barnabas_runtime::machine;
@@ -56,7 +56,8 @@ impl<'a> Resolver<'a> {
             });
             cutover_offset = Some(*offsets.get(&key.partition)?);
         }
-        Some(LinkSettings { access: topic.access, epoch_floor: topic.epoch_floor, cutover_offset })
+        let LinkedTopic { access, epoch_floor, seal, .. } = **topic;
+        Some(LinkSettings { access, epoch_floor, cutover_offset, seal })
     }
 
     pub(super) fn has_overrides(&self, topic: &str) -> bool {
@@ -71,6 +72,7 @@ impl<'a> Resolver<'a> {
             (config.retention_ms, config.retention_bytes) = (-1, -1);
         }
         let expiration_ms = self.live.number("producer.id.expiration.ms");
-        Settings { link, ..Settings::new(&config, expiration_ms, machine::random()) }
+        let settings = Settings::new(&config, expiration_ms, machine::random());
+        link.into_iter().fold(settings, Settings::with_link)
     }
 }

@@ -108,8 +108,10 @@ async fn prepare_add_voter(
     let Ok(voter) = Probe::open_unauthenticated(dialer, &to, probe_limit).await else {
         return reject(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
     };
-    if image.load().has_extensions() && voter.feature(EXTENSIONS_FEATURE).is_none() {
-        let message = format!("the new voter does not support {EXTENSIONS_FEATURE}: upgrade it");
+    let level = image.load().extensions_level();
+    if voter.feature(EXTENSIONS_FEATURE).map_or(0, |it| it.max) < level {
+        let message =
+            format!("the new voter does not support {EXTENSIONS_FEATURE} {level}: upgrade it");
         return reject(ErrorCode::INVALID_REQUEST, &message);
     }
     if voter.feature(FormatVersion::FEATURE).is_none()

@@ -17,6 +17,8 @@ pub struct Upgrader {
     pub router: Router,
     /// The name of the feature.
     pub feature: &'static str,
+    /// The level to raise it to.
+    pub level: i16,
     /// Mean delay before the first attempt.
     pub pause_ms: u64,
 }
@@ -27,7 +29,7 @@ impl Upgrader {
     pub async fn run(mut self) {
         let update = FeatureUpdateKey {
             feature: self.feature.to_owned(),
-            max_version_level: 1,
+            max_version_level: self.level,
             ..FeatureUpdateKey::default()
         };
         let request = UpdateFeaturesRequest {

@@ -381,8 +381,12 @@ impl Run<'_> {
 
     fn upgraders(&self, cluster: &Cluster, clients: &mut Clients) {
         let faults_ms = self.scenario.seconds * 1_000;
-        let upgrader =
-            |feature, pause_ms| Upgrader { router: self.router(cluster), feature, pause_ms };
+        let upgrader = |feature, pause_ms| Upgrader {
+            router: self.router(cluster),
+            feature,
+            level: 1,
+            pause_ms,
+        };
         if self.scenario.faults.upgrade {
             clients.workers.spawn(upgrader("kraft.version", faults_ms / 4).run());
         }

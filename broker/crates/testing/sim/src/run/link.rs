@@ -117,8 +117,9 @@ impl ClusterPair<'_> {
         self.await_nodes().await?;
         let (run, partition) = (self.source.run, self.source.first_partition());
         let (mut source, mut target) = (self.source.router(), self.target.router());
-        let upgrader =
-            Upgrader { router: self.target.router(), feature: EXTENSIONS_FEATURE, pause_ms: 0 };
+        let level = if run.scenario.choice("seal of 0.4.0").chance(0.25) { 1 } else { 2 };
+        let router = self.target.router();
+        let upgrader = Upgrader { router, feature: EXTENSIONS_FEATURE, level, pause_ms: 0 };
         let link_configs = &self.target.run.scenario.topics[0].configs;
         let preparation = async {
             upgrader.run().await;

@@ -119,8 +119,12 @@ impl<'a> TenantRun<'a> {
     pub(super) async fn check(mut self) -> Option<()> {
         let run = self.run;
         self.recover().await?;
-        let upgrader =
-            Upgrader { router: run.router(self.cluster), feature: EXTENSIONS_FEATURE, pause_ms: 0 };
+        let upgrader = Upgrader {
+            router: run.router(self.cluster),
+            feature: EXTENSIONS_FEATURE,
+            level: 1,
+            pause_ms: 0,
+        };
         let mut router = run.router(self.cluster);
         let creation = async {
             upgrader.run().await;

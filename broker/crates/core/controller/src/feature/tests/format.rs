@@ -205,6 +205,30 @@ fn extensions_exclude_other_software_until_lowered() {
 }
 
 #[test]
+fn extensions_level_2_excludes_0_4_0_until_lowered() {
+    let mut cluster = take_over(33, &[Barnabas]);
+    assert_eq!(update(&mut cluster, &[(EXTENSIONS_FEATURE, 2, UPGRADE)], false), ErrorCode::NONE);
+    let mut old = broker(1, Barnabas);
+    let feature = old.features.iter_mut().find(|it| it.name == EXTENSIONS_FEATURE);
+    feature.unwrap().max_supported_version = 1;
+    assert_eq!(cluster.register_with(old.clone()).error_code, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(update(&mut cluster, &[(EXTENSIONS_FEATURE, 1, SAFE)], false), ErrorCode::NONE);
+    assert_eq!(cluster.register_with(old).error_code, ErrorCode::NONE);
+    assert_eq!(update(&mut cluster, &[(EXTENSIONS_FEATURE, 2, UPGRADE)], false), REJECTED);
+}
+
+#[test]
+fn extensions_level_2_stays_once_a_topic_is_sealed_at_it() {
+    for (level, lowered) in [(1, ErrorCode::NONE), (2, REJECTED)] {
+        let mut cluster = Cluster::with_copy();
+        update(&mut cluster, &[(EXTENSIONS_FEATURE, level, UPGRADE)], false);
+        cluster.fail_link_over();
+        update(&mut cluster, &[(EXTENSIONS_FEATURE, 2, UPGRADE)], false);
+        assert_eq!(update(&mut cluster, &[(EXTENSIONS_FEATURE, 1, UNSAFE)], false), lowered);
+    }
+}
+
+#[test]
 fn extensions_stay_raised_until_links_and_copies_are_gone() {
     let (mut cluster, lowered) = (Cluster::with_copy(), [(EXTENSIONS_FEATURE, 0, UNSAFE)]);
     let delete = || LinkRequest::Delete { name: "old".to_owned() };

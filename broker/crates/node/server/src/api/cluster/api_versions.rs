@@ -63,7 +63,7 @@ pub(crate) async fn handle(
         .iter()
         .chain(kraft)
         .chain(format)
-        .chain(image.has_extensions().then_some((EXTENSIONS_FEATURE, 1)))
+        .chain(image.has_extensions().then_some((EXTENSIONS_FEATURE, image.extensions_level())))
         .map(|(name, level)| FinalizedFeatureKey {
             name: name.to_owned(),
             max_version_level: level,

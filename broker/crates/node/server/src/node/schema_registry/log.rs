@@ -8,6 +8,7 @@ use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::link::{CutoverKind, LinkPhase};
+use barnabas_metadata::reserved::RESTORED_LINK;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
@@ -135,7 +136,7 @@ impl SchemaLog for PartitionLog {
     fn link(&self) -> Option<TopicLink> {
         let image = self.image.load();
         let id = image.topics.by_name(TOPIC)?.id;
-        let linked = image.links.topic(id)?;
+        let linked = image.links.topic(id).filter(|it| it.link != RESTORED_LINK)?;
         if linked.is_read_only() {
             return Some(TopicLink::ReadOnly { link: linked.link.clone() });
         }

@@ -1,6 +1,6 @@
 //! Compares the copy of a partition with its source, after the cut-over.
 
-use barnabas_metadata::link::Cutover;
+use barnabas_metadata::link::{Cutover, SealForm};
 use barnabas_records::ControlType;
 
 use crate::client::{LogContents, StoredRecord};
@@ -10,6 +10,7 @@ pub(super) struct LogComparison {
     pub(super) source: LogContents,
     pub(super) copy: LogContents,
     pub(super) cutover: Cutover,
+    pub(super) seal: SealForm,
     /// Whether each log may lack records that the other still has.
     pub(super) is_compacted: bool,
     /// Whether the copy must have all of the source's records.
@@ -50,10 +51,16 @@ impl LogComparison {
     }
 
     fn wrong_seal(&self) -> Option<String> {
-        let end = first_local_offset(self.cutover);
+        let end = first_local_offset(self.cutover, self.seal);
+        let aborts_end = first_local_offset(self.cutover, SealForm::Epoch);
+        let mut later = self.copy.records.range(end..).filter(|_| self.seal == SealForm::Epoch);
+        if let Some((offset, _)) = later.find(|it| it.1.control == Some(ControlType::ProducerReset))
+        {
+            return Some(format!("offset {offset} has a producer reset"));
+        }
         (self.cutover.offset..end).find_map(|offset| {
             let kind =
-                if offset + 1 < end { ControlType::Abort } else { ControlType::ProducerReset };
+                if offset < aborts_end { ControlType::Abort } else { ControlType::ProducerReset };
             let found = self.copy.records.get(&offset);
             let is_right = found.map_or(self.is_compacted, |it| it.control == Some(kind));
             (!is_right).then(|| format!("offset {offset} has {found:?} instead of {kind:?}"))
@@ -61,9 +68,9 @@ impl LogComparison {
     }
 }
 
-/// The offset after the aborts and the producer reset.
-pub(super) fn first_local_offset(cutover: Cutover) -> i64 {
-    cutover.offset + i64::from(cutover.aborted_transactions) + 1
+/// The offset after the aborts and the producer reset, if the seal has one.
+pub(super) fn first_local_offset(cutover: Cutover, seal: SealForm) -> i64 {
+    cutover.offset + i64::from(cutover.aborted_transactions) + i64::from(seal == SealForm::Record)
 }
 
 #[cfg(test)]
@@ -77,7 +84,8 @@ mod tests {
         let mut copy = source.clone();
         copy.records.get_mut(&2).unwrap().control = Some(ControlType::ProducerReset);
         let cutover = Cutover { offset: 2, ..Cutover::default() };
-        LogComparison { source, copy, cutover, is_compacted: false, is_complete: false }
+        let seal = SealForm::Record;
+        LogComparison { source, copy, cutover, seal, is_compacted: false, is_complete: false }
     }
 
     #[test]
@@ -105,6 +113,11 @@ mod tests {
         assert_eq!(logs.difference(), None);
         logs.source.records.get_mut(&0).unwrap().key = Some("unique".into());
         assert!(logs.difference().unwrap().starts_with("offset 0"));
+    }
+
+    #[test]
+    fn allows_no_producer_reset_in_seal_by_epoch() {
+        assert!(LogComparison { seal: SealForm::Epoch, ..failover() }.difference().is_some());
     }
 
     #[test]

@@ -9,6 +9,7 @@ use barnabas_replication::{FetchPosition, LeaderEpoch};
 use barnabas_runtime::Clock;
 use barnabas_storage::{ReadError, ReadRequest};
 
+use super::seal_state::may_miss_seal;
 use crate::{PartitionError, Replica, Replicated};
 
 /// How far a follower truncates before it probes again. Each step costs a round trip and a sync.
@@ -68,7 +69,7 @@ impl Replica {
     }
 
     /// The probe that a follower outside the ISR must send before it fetches at `position`.
-    pub(super) fn probe(&self, position: FetchPosition) -> Option<FetchPosition> {
+    pub(crate) fn probe(&self, position: FetchPosition) -> Option<FetchPosition> {
         let offset = position.high_watermark - 1;
         let is_due = position.last_epoch.0 < self.link()?.epoch_floor
             && offset >= self.log.local_start_offset()
@@ -79,19 +80,16 @@ impl Replica {
         })
     }
 
-    /// Whether `sent` may continue the copy after a producer reset that the leader has deleted.
-    /// All records of this log are deleted too then, so it can restart like a new replica.
-    pub(super) fn may_miss_producer_reset(&self, sent: &Replicated) -> bool {
-        let Some(link) = self.link() else { return false };
-        let end = self.log.end_offset();
-        sent.offset == end
-            && sent.log_start_offset.max(self.log.start_offset()) >= end
-            && self.log.producer_count() > 0
-            && self.log.first_epoch_from(link.epoch_floor).is_none()
-            && BatchHeader::parse(&sent.records).is_ok_and(|first| {
-                let is_reset = first.is_control() && !first.has_producer();
-                first.partition_leader_epoch >= link.epoch_floor && !is_reset
-            })
+    /// Whether `sent` may continue the copy after a seal that the leader has deleted.
+    pub(crate) fn may_miss_seal(&self, sent: &Replicated) -> bool {
+        let Some(link) = self.link().filter(|_| !self.log.has_local_batch()) else { return false };
+        let is_after_seal = BatchHeader::parse(&sent.records).is_ok_and(|first| {
+            let is_reset = first.is_control() && !first.has_producer();
+            first.partition_leader_epoch >= link.epoch_floor && !is_reset
+        });
+        is_after_seal
+            && sent.offset == self.log.end_offset()
+            && may_miss_seal(&self.summary(link), sent.log_start_offset)
     }
 
     /// The end of a batch about one step below `offset`, or the local start. A log that ended in a

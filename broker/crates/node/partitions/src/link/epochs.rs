@@ -38,7 +38,7 @@ impl Replica {
 
     /// The largest epoch up to `epoch` and its end offset. The leader of a copy responds as if its
     /// own epoch started at the log end: an undefined result would reset a consumer's position.
-    pub(super) fn end_of_epoch(&self, epoch: i32) -> EpochEnd {
+    pub(crate) fn end_of_epoch(&self, epoch: i32) -> EpochEnd {
         let Some(link) = self.link().filter(|_| epoch >= 0) else {
             return self.log.end_offset_for_epoch(epoch);
         };
@@ -69,7 +69,7 @@ impl Replica {
 
     /// Where a follower at `offset` diverges if its log has no epochs, and therefore no seal. It
     /// copied batches without an epoch, or skipped ahead, under an earlier leader.
-    pub(super) fn divergence_without_epoch(&self, offset: i64) -> Option<EpochEnd> {
+    pub(crate) fn divergence_without_epoch(&self, offset: i64) -> Option<EpochEnd> {
         let end_offset = self.cutover_offset(self.link()?)?;
         (offset > end_offset).then_some(EpochEnd { epoch: 0, end_offset })
     }

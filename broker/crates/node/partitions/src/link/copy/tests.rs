@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::link::LinkedTopic;
+use barnabas_metadata::link::{LinkedTopic, SealForm};
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_replication::{
     BrokerEpoch, FetchPartition, FollowerFetch, LeaderEpoch, Metadata, NodeId, PartitionEpoch,
@@ -20,15 +20,20 @@ const FLOOR: i32 = 100;
 struct Target {
     partitions: Arc<Partitions>,
     replica: Arc<Replica>,
+    form: SealForm,
 }
 
 impl Target {
     async fn new(isr: &[i32]) -> Self {
+        Self::with_form(isr, SealForm::Record).await
+    }
+
+    async fn with_form(isr: &[i32], form: SealForm) -> Self {
         let partitions = fixture::start(&SimDisk::new(1), Vec::new());
         partitions.set_started();
         partitions.remove_strays().await;
         fixture::apply(&partitions, DIR_ID, isr).await;
-        let target = Self { replica: partitions.get(&KEY).unwrap(), partitions };
+        let target = Self { replica: partitions.get(&KEY).unwrap(), partitions, form };
         target.set_access(TopicAccess::Mirroring, None);
         target.elect(FLOOR, isr);
         target
@@ -52,8 +57,8 @@ impl Target {
     }
 
     fn set_access(&self, access: TopicAccess, cutover_offset: Option<i64>) {
-        let link = Some(LinkSettings { access, epoch_floor: FLOOR, cutover_offset });
-        let settings = Settings { link, ..Settings::clone(&self.replica.settings()) };
+        let link = LinkSettings { access, epoch_floor: FLOOR, cutover_offset, seal: self.form };
+        let settings = Settings::clone(&self.replica.settings()).with_link(link);
         self.replica.apply_settings(Arc::new(settings), 0);
     }
 
@@ -102,7 +107,7 @@ async fn rejects_local_writes_until_released() {
     let target = Target::new(&[1]).await;
     target.copy(&[batch(0, 3, true)]).unwrap();
     assert_eq!(target.produce(), Err(ErrorCode::POLICY_VIOLATION));
-    let Target { replica, partitions } = &target;
+    let Target { replica, partitions, .. } = &target;
     let marker = replica.log.open_transactions()[0].abort_marker(1);
     let source = AppendSource { origin: Origin::Coordinator, acks_all: false, leader_epoch: None };
     let appended = replica.append(&[marker], source, target.clock(), &partitions.waiters);
@@ -113,6 +118,40 @@ async fn rejects_local_writes_until_released() {
     assert_eq!(target.produce(), Err(ErrorCode::NOT_ENOUGH_REPLICAS));
     target.set_access(TopicAccess::Released, Some(2));
     assert_eq!([target.produce(), target.produce()], [Ok(4); 2], "only the retry is a duplicate");
+}
+
+#[tokio::test]
+async fn seal_by_epoch_adds_only_abort_markers() {
+    for aborted in [0, 1] {
+        let target = Target::with_form(&[1], SealForm::Epoch).await;
+        target.copy(&[batch(0, 3, aborted == 1)]).unwrap();
+        assert_eq!([target.seal(), target.seal()], [Some((2, aborted)); 2]);
+        let end = 2 + i64::from(aborted);
+        assert_eq!(target.replica.last_stable_offset(), end);
+        target.set_access(TopicAccess::Released, Some(2));
+        target.elect(FLOOR + 1, &[1]);
+        assert_eq!([target.produce(), target.produce()], [Ok(end); 2]);
+        assert_eq!(target.state().log_end, end + 2, "only the retry is a duplicate");
+    }
+}
+
+#[tokio::test]
+async fn seal_by_epoch_is_repaired_before_first_write() {
+    let target = Target::with_form(&[1], SealForm::Epoch).await;
+    target.copy(&[batch(0, 3, true)]).unwrap();
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!([target.produce(), target.produce()], [Ok(3); 2]);
+    assert_eq!(target.replica.last_stable_offset(), 5);
+}
+
+#[tokio::test]
+async fn seal_by_epoch_waits_for_followers_that_may_have_copied_further() {
+    let target = Target::with_form(&[1], SealForm::Epoch).await;
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    target.elect(FLOOR + 1, &[1, 2]);
+    target.set_access(TopicAccess::Sealing, None);
+    let sealed = target.replica.seal_copy(FLOOR + 1, target.clock(), &target.partitions.waiters);
+    assert_eq!((target.replica.high_watermark(), sealed.unwrap()), (2, None));
 }
 
 #[tokio::test]
@@ -237,7 +276,7 @@ async fn retention_keeps_seal_while_sealing() {
     let (access, epoch_floor) = (TopicAccess::Sealing, FLOOR);
     let topic = LinkedTopic { topic_id: KEY.topic, access, epoch_floor, ..LinkedTopic::default() };
     fixture::apply_records(&partitions, DIR_ID, &[1], &[topic.record()]).await;
-    let target = Target { replica: partitions.get(&KEY).unwrap(), partitions };
+    let target = Target { replica: partitions.get(&KEY).unwrap(), partitions, form: topic.seal };
     target.elect(FLOOR, &[1]);
     let (replica, waiters) = (&target.replica, &target.partitions.waiters);
     let seal = || replica.seal_copy(FLOOR, target.clock(), waiters).unwrap().map(|it| it.offset);
