@@ -59,6 +59,10 @@ pub(crate) enum Command {
     PurgeUnreadableBackups {
         #[command(flatten)]
         bucket: CheckBucketArguments,
+        /// Give up this backup instead, whether or not it is damaged, and the backups of rewound
+        /// topics that are from it.
+        #[arg(long, value_name = "NUMBER")]
+        generation: Option<u64>,
         /// Only print the backups that would be removed.
         #[arg(long)]
         dry_run: bool,
@@ -268,7 +272,8 @@ pub(crate) struct LogArguments {
     /// written to standard error.
     #[arg(long, global = true, env = "BARNABAS_LOG", value_name = "FILTER")]
     #[arg(default_value = "warn,barnabas_broker=info,barnabas_server::audit=info,\
-                           barnabas_server::cluster_events=info,barnabas_server::tls=info")]
+                           barnabas_server::cluster_events=info,barnabas_server::tls=info,\
+                           barnabas_backups::retention=info")]
     pub(crate) log: String,
     /// Log format. Defaults to text on a terminal, and to JSON otherwise.
     #[arg(long, global = true, env = "BARNABAS_LOG_FORMAT", value_name = "FORMAT")]

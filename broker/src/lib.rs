@@ -74,8 +74,8 @@ fn execute(cli: Cli) -> Result<ExitCode, StartError> {
         Command::PurgeTopic(arguments) => {
             purge::command(&arguments.bucket, purge::Target::Topic(arguments.topic_id))
         }
-        Command::PurgeUnreadableBackups { bucket, dry_run } => {
-            purge::command(&bucket, purge::Target::UnreadableBackups { dry_run })
+        Command::PurgeUnreadableBackups { bucket, generation, dry_run } => {
+            purge::command(&bucket, purge::Target::Backups { generation, dry_run })
         }
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),

@@ -2,8 +2,8 @@
 
 use std::error::Error;
 
-use barnabas_backup::catalog_key;
-use barnabas_backup_store::BackupReader;
+use barnabas_backup::{Catalog, catalog_key};
+use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::{Bucket, Condition, StoreError, StoreSettings};
 use barnabas_tiering::layout::{data_prefix, deletion_key, manifests_prefix};
@@ -21,7 +21,11 @@ const CATALOG_ATTEMPTS: usize = 20;
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
     Topic(Uuid),
-    UnreadableBackups { dry_run: bool },
+    /// One generation, or else all backups with an unreadable topic list.
+    Backups {
+        generation: Option<u64>,
+        dry_run: bool,
+    },
 }
 
 pub(crate) fn command(arguments: &CheckBucketArguments, target: Target) -> Result<(), StartError> {
@@ -47,7 +51,9 @@ async fn purge(
     }
     match target {
         Target::Topic(id) => purge_topic(&bucket, &reader, id).await,
-        Target::UnreadableBackups { dry_run } => purge_backups(&bucket, &reader, dry_run).await,
+        Target::Backups { generation, dry_run } => {
+            purge_backups(&bucket, &reader, generation, dry_run).await
+        }
     }
 }
 
@@ -72,10 +78,11 @@ async fn purge_topic(
 async fn purge_backups(
     bucket: &Bucket,
     reader: &BackupReader,
+    generation: Option<u64>,
     dry_run: bool,
 ) -> Result<(), Box<dyn Error>> {
     let (checked, mut lists) = (reader.catalog().await?, Vec::new());
-    for list in checked.topic_lists() {
+    for list in checked.topic_lists().into_iter().filter(|_| generation.is_none()) {
         match reader.topics(list).await {
             Ok(_) => {}
             Err(error) if error.is_damage() => lists.push(list.clone()),
@@ -85,7 +92,11 @@ async fn purge_backups(
     let key = catalog_key(reader.cluster_id());
     for _ in 0..CATALOG_ATTEMPTS {
         let (mut catalog, condition) = reader.catalog_for_update().await?;
-        let removed = catalog.remove_lists(&lists).join(", ");
+        let removed = match generation {
+            Some(number) => remove_generation(&mut catalog, number)?,
+            None => catalog.remove_lists(&lists),
+        };
+        let removed = removed.join(", ");
         catalog.revision = catalog.revision.saturating_add(1);
         if removed.is_empty() {
             println!("The catalog has no backup with an unreadable topic list.");
@@ -101,4 +112,11 @@ async fn purge_backups(
         return Ok(());
     }
     Err("the catalog changed during each attempt: run the command again".into())
+}
+
+fn remove_generation(catalog: &mut Catalog, number: u64) -> Result<Vec<String>, Box<dyn Error>> {
+    let removed = catalog.remove_generation(number).ok_or_else(|| {
+        format!("generation {number} is the latest backup: wait until a later one is complete")
+    })?;
+    if removed.is_empty() { Err(ReadError::NoGeneration(number).into()) } else { Ok(removed) }
 }

@@ -99,6 +99,28 @@ groups:
     annotations:
       summary: 'No backup of {{ $labels.kafka_barnabas_dev_cluster }} has passed its read-back for {{ $value | humanizeDuration }}'
       runbook_url: docs/alerts.md#kafkabackupunverified
+  - alert: KafkaBucketDamaged
+    expr: max by (namespace, kafka_barnabas_dev_cluster) (barnabas_bucket_damaged_objects and barnabas_backup_enabled == 1) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The bucket of {{ $labels.kafka_barnabas_dev_cluster }} has {{ $value }} missing or corrupt objects'
+      runbook_url: docs/alerts.md#kafkabucketdamaged
+  # A scan that only misses objects is repeated after an hour.
+  - alert: KafkaSweepFailing
+    expr: sum by (namespace, kafka_barnabas_dev_cluster) (increase(barnabas_sweeper_errors_total[90m])) > 0
+    for: 2h
+    labels: {severity: warning}
+    annotations:
+      summary: 'The cleanup of the bucket of {{ $labels.kafka_barnabas_dev_cluster }} keeps failing'
+      runbook_url: docs/alerts.md#kafkasweepfailing
+  - alert: KafkaLogsRewound
+    expr: max by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_rewound_topics and barnabas_backup_enabled == 1) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Topics of {{ $labels.kafka_barnabas_dev_cluster }} have lost records that only an earlier backup has'
+      runbook_url: docs/alerts.md#kafkalogsrewound
 - name: kafka-nodes
   rules:
   - alert: KafkaNoActiveController

@@ -21,7 +21,8 @@ const QUICK: &str = "no records were read: omit --quick to check that a restore 
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// List the complete and partial backups, and the deleted topics that can be restored.
+    /// List the complete and partial backups, and the deleted or rewound topics that can be
+    /// restored.
     ///
     /// Exits with 3 if no backup is complete.
     List {
@@ -187,10 +188,28 @@ fn overview(catalog: &Catalog) -> Report {
             json!(it.secrets.as_ref().map(|secrets| &secrets.key_id)),
         ]);
     }
-    let mut deleted =
-        Table::new(&["deletedTopic", "id", "generation", "recoveryPoint", "deleted", "bytes"]);
-    for it in &catalog.deleted_topics {
-        deleted.push([
+    let mut report = Report::from_table("backups", backups)
+        .with_table("partialBackups", partial_backups(catalog))
+        .with_table("deletedTopics", kept_topics(catalog, false))
+        .with_table("rewoundTopics", kept_topics(catalog, true))
+        .with_table("damagedBackups", damaged_backups(catalog));
+    report.warnings.extend(catalog.rewind_warning());
+    report.warnings.extend(partial_note(catalog));
+    match catalog.latest() {
+        Some(_) => report.warnings.push(GUARANTEE.to_owned()),
+        None => report.failures.push(failure(&ReadError::NoBackup)),
+    }
+    report
+}
+
+fn kept_topics(catalog: &Catalog, is_rewound: bool) -> Table {
+    let mut table = if is_rewound {
+        Table::new(&["rewoundTopic", "id", "generation", "recoveryPoint", "rewound", "bytes"])
+    } else {
+        Table::new(&["deletedTopic", "id", "generation", "recoveryPoint", "deleted", "bytes"])
+    };
+    for it in catalog.deleted_topics.iter().filter(|it| it.is_rewound == is_rewound) {
+        table.push([
             json!(it.name),
             json!(it.id.to_string()),
             json!(it.generation),
@@ -199,15 +218,18 @@ fn overview(catalog: &Catalog) -> Report {
             json!(it.log_bytes),
         ]);
     }
-    let mut report = Report::from_table("backups", backups)
-        .with_table("partialBackups", partial_backups(catalog))
-        .with_table("deletedTopics", deleted);
-    report.warnings.extend(partial_note(catalog));
-    match catalog.latest() {
-        Some(_) => report.warnings.push(GUARANTEE.to_owned()),
-        None => report.failures.push(failure(&ReadError::NoBackup)),
+    table
+}
+
+/// The damage that the brokers have found.
+fn damaged_backups(catalog: &Catalog) -> Table {
+    let mut table = Table::new(&["damagedGeneration", "object"]);
+    for (number, key) in &catalog.read_back.generations {
+        if catalog.find(Some(*number)).is_some() {
+            table.push([json!(number), json!(key)]);
+        }
     }
-    report
+    table
 }
 
 /// A separate table, so that a script which takes a number from `backups` gets a complete one.
@@ -311,7 +333,7 @@ fn failure(error: &ReadError) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_backup::{GenerationSummary, PartitionBackup, TopicBackup};
+    use barnabas_backup::{DeletedTopic, GenerationSummary, PartitionBackup, TopicBackup};
 
     use super::*;
     use crate::output::Format;
@@ -354,6 +376,28 @@ mod tests {
         assert!(report.failures.is_empty() && report.warnings[0].contains("--generation 8"));
         assert_eq!(listed(vec![summary(8, 1), summary(9, 0)]).warnings, [GUARANTEE]);
         assert_eq!(listed(vec![summary(8, 1)]).failures[0].exit_code(), 3);
+    }
+
+    #[test]
+    fn lists_rewound_topics_and_known_damage_apart() {
+        let summary = GenerationSummary { generation: 7, ..GenerationSummary::default() };
+        let topic = TopicBackup {
+            name: "orders".to_owned(),
+            id: barnabas_wire::Uuid::ZERO,
+            configs: [].into(),
+            replication_factor: 1,
+            partitions: Vec::new(),
+        };
+        let entry = DeletedTopic::new(&topic, &summary, summary.topics.clone(), 0);
+        let mut catalog = Catalog::default();
+        catalog.complete(summary, vec![DeletedTopic { is_rewound: true, ..entry }]);
+        catalog.read_back.generations = [6, 7].map(|it| (it, "a.pack".to_owned())).into();
+        let report = overview(&catalog);
+        let shown: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
+        assert_eq!(shown["deletedTopics"], json!([]));
+        assert_eq!(shown["rewoundTopics"][0]["generation"], 7);
+        assert_eq!(shown["damagedBackups"], json!([{"damagedGeneration": 7, "object": "a.pack"}]));
+        assert!(report.warnings[0].contains("orders (generation 7)"));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Backups and the sweeper, observed through the bucket.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use barnabas_backup::{
     BackupKey, Catalog, GenerationSummary, TopicBackup, catalog_key, unseal_files,
@@ -20,6 +20,8 @@ use crate::tiered_replicas::produce;
 
 const KEY: [u8; 32] = [b'k'; 32];
 const LATEST: i64 = -1;
+const BROKER_RESOURCE: i8 = 4;
+const GENERATIONS: &str = "barnabas.backup.generations";
 
 /// A bucket, a key file and a secrets directory.
 struct Fixture {
@@ -157,6 +159,67 @@ fn purge_of_unreadable_backup_resumes_sweeper() {
     eventually(TIMEOUT, || !bucket.path(&damaged.topics.key).exists());
     assert!(bucket.catalog().generations.contains(&healthy));
     assert!(bucket.damage(&bucket.await_backup(1), Depth::Checksums).is_empty());
+}
+
+#[test]
+fn keeps_backup_from_before_rolled_back_volumes_until_it_is_purged() {
+    let (bucket, mut nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    bucket.await_backup(1);
+    let snapshot = |id: i32| bucket.dir.path().join(id.to_string());
+    (0..3).for_each(|id| nodes.kill(id));
+    (0..3).for_each(|id| copy(&nodes.data(id), &snapshot(id)));
+    (0..3).for_each(|id| nodes.run(id));
+    append(&nodes, 1);
+    let lost = bucket.path(&bucket.await_backup(2).partitions[0].segments[0].log_key());
+    (0..3).for_each(|id| nodes.kill(id));
+    for id in 0..3 {
+        nodes.wipe(id);
+        copy(&snapshot(id), &nodes.data(id));
+        nodes.run(id);
+    }
+    let kept = poll(TIMEOUT, || bucket.catalog().rewound_topics().next().cloned());
+    let later = bucket.path(&bucket.catalog().newest().unwrap().metadata.key);
+    eventually(TIMEOUT, || !later.exists());
+    let topics = bucket.runtime.block_on(bucket.reader.topics(&kept.topics)).unwrap().topics;
+    assert_eq!(topics[0].partitions[0].end_offset, 2);
+    assert!(bucket.damage(&topics[0], Depth::Checksums).is_empty());
+    assert!(bucket.catalog().find(Some(kept.generation)).is_some());
+    assert!((0..3).any(|id| nodes.stderr(id).contains("logs went backwards")));
+
+    let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
+    let generation = format!("--generation={}", kept.generation);
+    let mut purge = broker(&["purge-unreadable-backups", &url, &generation]);
+    assert!(purge.output().unwrap().status.success());
+    eventually(TIMEOUT, || !lost.exists());
+    assert!(!purge.output().unwrap().status.success(), "the generation is gone");
+}
+
+#[test]
+fn keeps_generations_of_stopped_broker_until_retention_is_set_for_cluster() {
+    let (bucket, mut nodes) = Fixture::start();
+    nodes.kill(0);
+    nodes.run_overriding(0, &[&format!("{GENERATIONS}=1000")]);
+    let first = poll(TIMEOUT, || {
+        let catalog = bucket.catalog();
+        catalog.retentions.get(&0).filter(|it| it.generations == 1000)?;
+        catalog.latest().map(|it| it.generation)
+    });
+    nodes.terminate(0);
+    let started = bucket.catalog().last_started;
+    eventually(TIMEOUT, || bucket.latest().generation > started);
+    assert!(bucket.catalog().find(Some(first)).is_some());
+    eventually(TIMEOUT, || {
+        nodes.client(1).set_config(BROKER_RESOURCE, "", GENERATIONS, "1") == ErrorCode::NONE
+    });
+    eventually(TIMEOUT, || bucket.catalog().generations.len() == 1);
+    eventually(TIMEOUT, || (1..3).any(|id| nodes.stderr(id).contains("backup expired")));
+}
+
+fn copy(from: &Path, to: &Path) {
+    let status = std::process::Command::new("cp").arg("-R").args([from, to]).status();
+    assert!(status.expect("cp should start").success());
 }
 
 /// Produces the record with the offset `at`.

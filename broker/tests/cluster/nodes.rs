@@ -240,7 +240,7 @@ impl TestCluster {
         self.dir.path().join(format!("{id}.stderr"))
     }
 
-    fn data(&self, id: i32) -> PathBuf {
+    pub(crate) fn data(&self, id: i32) -> PathBuf {
         self.dir.path().join(id.to_string())
     }
 }

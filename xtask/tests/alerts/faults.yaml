@@ -203,3 +203,21 @@ tests:
   - expr: count by (kafka_barnabas_dev_cluster) (max_over_time(ALERTS{alertstate="firing"}[170m]))
     eval_time: 170m
     exp_samples: [{labels: '{kafka_barnabas_dev_cluster="damaged"}', value: 1}]
+# Damage and rewound logs raise their alerts. One failed scan does not, but an hourly one does.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x200'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '1x200'}
+  - {series: 'barnabas_bucket_damaged_objects{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '1x200'}
+  - {series: 'barnabas_backup_rewound_topics{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '1x200'}
+  - {series: 'barnabas_sweeper_errors_total{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '0x9 1x59 2x59 3x59 4x10'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '0x200'}
+  - {series: 'barnabas_bucket_damaged_objects{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '1x200'}
+  - {series: 'barnabas_sweeper_errors_total{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '0x9 1x190'}
+  promql_expr_test:
+  - expr: count by (alertname, kafka_barnabas_dev_cluster) (max_over_time(ALERTS{alertstate="firing"}[200m]))
+    eval_time: 200m
+    exp_samples:
+    - {labels: '{alertname="KafkaBucketDamaged", kafka_barnabas_dev_cluster="damaged"}', value: 1}
+    - {labels: '{alertname="KafkaLogsRewound", kafka_barnabas_dev_cluster="damaged"}', value: 1}
+    - {labels: '{alertname="KafkaSweepFailing", kafka_barnabas_dev_cluster="damaged"}', value: 1}

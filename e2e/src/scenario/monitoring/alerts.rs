@@ -26,6 +26,8 @@ pub(super) enum Cause {
     Operator,
     /// Standalone broker faults, tested in the `alerts` and `cli` CI stages.
     Standalone,
+    /// Lost objects and records. Only promtool tests these, on synthetic series.
+    Bucket,
     /// Faults of a cluster link. Only promtool tests these, on synthetic series.
     Link,
     /// A majority in one rack. Only promtool tests this, on synthetic series.
@@ -45,6 +47,9 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaUploadsStalled", Standalone),
     ("KafkaBackupOverdue", Standalone),
     ("KafkaBackupUnverified", Standalone),
+    ("KafkaBucketDamaged", Bucket),
+    ("KafkaSweepFailing", Bucket),
+    ("KafkaLogsRewound", Bucket),
     ("KafkaNoActiveController", Quorum),
     ("KafkaNodeDown", Broker),
     ("KafkaNodeRestarts", Standalone),

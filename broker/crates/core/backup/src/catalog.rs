@@ -13,10 +13,13 @@ use crate::object::{ObjectRef, V2};
 use crate::omission::NEWER_PARTIAL;
 use crate::part::{Phase, Positions};
 use crate::read_back::ReadBack;
+use crate::retention::Retention;
 
 /// Above this number, the topics that were deleted first expire early. Unconfirmed and pinned ones
-/// do not count.
+/// do not count. Rewound topics have the same limit of their own.
 const DELETED_TOPICS_MAX: usize = 10_000;
+/// A topic that is rewound repeatedly keeps this many of its first backups, and the last one.
+const FIRST_REWINDS: usize = 2;
 /// The number of topics that a warning names.
 pub(crate) const NAMED_TOPICS_MAX: usize = 10;
 const DAY_MS: i64 = 86_400_000;
@@ -45,12 +48,15 @@ pub struct Catalog {
     /// Generations from this one on check the objects that they reuse, until one is complete.
     #[serde(default)]
     pub repair_from: u64,
-    /// The findings of the read-back when the last generation started.
+    /// The known damage when the last generation started or ended.
     #[serde(default)]
     pub read_back: ReadBack,
+    /// The retention in each broker's static configs. Earlier releases drop it with every write.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retentions: BTreeMap<i32, Retention>,
     /// The complete and partial generations, oldest first.
     pub generations: Vec<GenerationSummary>,
-    /// The deleted topics that can be restored, oldest first.
+    /// The deleted and rewound topics that can be restored, oldest first.
     pub deleted_topics: Vec<DeletedTopic>,
 }
 
@@ -126,7 +132,8 @@ pub struct Secrets {
     pub files: Option<ObjectRef>,
 }
 
-/// The last backup of a deleted topic. It outlives the generation that it is from.
+/// The last backup of a topic before it was deleted or rewound. It outlives the generation that it
+/// is from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeletedTopic {
@@ -153,6 +160,10 @@ pub struct DeletedTopic {
     /// empty, or if the topic has returned. Unset in the entries of 0.3.0, which wrote no markers.
     #[serde(default)]
     pub needs_marker: bool,
+    /// Whether the topic was not deleted, but one of its logs went backwards. Earlier releases
+    /// ignore this, and keep the entry like any other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rewound: bool,
 }
 
 impl DeletedTopic {
@@ -173,21 +184,14 @@ impl DeletedTopic {
             topics,
             is_unconfirmed: false,
             needs_marker: true,
+            is_rewound: false,
         }
     }
-}
 
-/// What a catalog keeps.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Retention {
-    /// The number of most recent generations.
-    pub generations: usize,
-    /// The number of UTC days whose first generation is kept.
-    pub daily: usize,
-    /// The same for weeks, which start on Monday.
-    pub weekly: usize,
-    /// How long a deleted topic is kept.
-    pub deleted_topic_ms: i64,
+    fn describe(&self) -> String {
+        let Self { name, id, generation, .. } = self;
+        format!("the backup of topic {name} ({id}) from generation {generation}")
+    }
 }
 
 impl Catalog {
@@ -237,7 +241,10 @@ impl Catalog {
     /// The warning for a cluster restore from `generation`, if earlier generations had topics that
     /// it lacks. Names the most recently deleted ones.
     pub fn deleted_topics_warning(&self, generation: u64) -> Option<String> {
-        let deleted = || self.deleted_topics.iter().rev().filter(|it| it.generation < generation);
+        let deleted = || {
+            let entries = self.deleted_topics.iter().rev();
+            entries.filter(|it| !it.is_rewound && it.generation < generation)
+        };
         let is_kept = |topic: &DeletedTopic| self.find(Some(topic.generation)).is_some();
         let describe = |topic: &DeletedTopic| {
             let expiry = if is_kept(topic) { "" } else { ", expired" };
@@ -253,6 +260,26 @@ impl Catalog {
             "generation {generation} lacks topics that were deleted before it; {step}: {}",
             names.join(", ")
         ))
+    }
+
+    /// The backups from before a topic's log went backwards, oldest first.
+    pub fn rewound_topics(&self) -> impl DoubleEndedIterator<Item = &DeletedTopic> {
+        self.deleted_topics.iter().filter(|it| it.is_rewound)
+    }
+
+    /// The warning while any rewound topic is kept. Names the most recent ones.
+    pub fn rewind_warning(&self) -> Option<String> {
+        let describe = |it: &DeletedTopic| format!("{} (generation {})", it.name, it.generation);
+        let names: Vec<_> =
+            self.rewound_topics().rev().take(NAMED_TOPICS_MAX).map(describe).collect();
+        (!names.is_empty()).then(|| {
+            format!(
+                "logs went backwards; to get the lost records back before their backup expires, \
+                 run `barnabas topic restore NAME --generation NUMBER --to NEW`: {} ({} in all)",
+                names.join(", "),
+                self.rewound_topics().count()
+            )
+        })
     }
 
     /// The time until the next generation is due. A start far in the future, which a wrong clock
@@ -293,24 +320,33 @@ impl Catalog {
 
     /// Drops old generations and deleted topics, except those of the `pinned` generations. The
     /// newest generation and the latest complete one always stay.
-    pub fn expire(&mut self, retention: Retention, pinned: &BTreeSet<u64>, now_ms: i64) {
+    ///
+    /// Names the dropped backups of rewound topics, and the dropped generations other than the one
+    /// that the newest has just displaced.
+    pub fn expire(
+        &mut self,
+        retention: Retention,
+        pinned: &BTreeSet<u64>,
+        now_ms: i64,
+    ) -> Vec<String> {
+        let mut names = self.expire_topics(retention.deleted_topic_ms, pinned, now_ms);
         let recent = self.generations.iter().rev().take(retention.generations.max(1));
+        let displaced = recent.clone().next_back().and_then(|it| it.generation.checked_sub(1));
         let mut kept: BTreeSet<_> = recent.chain(self.latest()).map(|it| it.generation).collect();
         kept.extend(self.first_of_periods(1, retention.daily));
         kept.extend(self.first_of_periods(7, retention.weekly));
         kept.extend(pinned.iter().copied());
-        self.generations.retain(|it| kept.contains(&it.generation));
-        let is_held = |it: &DeletedTopic| it.is_unconfirmed || pinned.contains(&it.generation);
-        let deleted = &mut self.deleted_topics;
-        deleted.retain(|it| {
-            is_held(it) || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
-        });
-        let mut remaining = deleted.iter().filter(|it| !is_held(it)).count();
-        deleted.retain(|it| {
-            let is_excess = remaining > DELETED_TOPICS_MAX && !is_held(it);
-            remaining -= usize::from(is_excess);
-            !is_excess
-        });
+        // Only a cluster restore returns group offsets, and it needs the whole generation.
+        let mut rewound: BTreeSet<_> = self.rewound_topics().map(|it| it.generation).collect();
+        rewound.retain(|number| self.find(Some(*number)).is_some());
+        kept.extend(rewound.first().into_iter().chain(rewound.last()).copied());
+        let expired = self.generations.extract_if(.., |it| !kept.contains(&it.generation));
+        let notable = expired.filter(|it| Some(it.generation) != displaced);
+        names.extend(notable.map(|it| {
+            let days = now_ms.saturating_sub(it.started_ms) / DAY_MS;
+            format!("generation {} (age {days}d)", it.generation)
+        }));
+        names
     }
 
     /// Drops the generations and deleted topics that have one of the topic `lists`, and names them.
@@ -321,22 +357,69 @@ impl Catalog {
         }
         let generations = self.generations.extract_if(.., |it| lists.contains(&it.topics));
         let topics = self.deleted_topics.extract_if(.., |it| lists.contains(&it.topics));
-        let topics = topics.map(|it| format!("the backup of topic {} ({})", it.name, it.id));
+        let topics = topics.map(|it| it.describe());
         generations.map(|it| format!("generation {}", it.generation)).chain(topics).collect()
+    }
+
+    /// Drops a generation and the rewound topics that are from it, and names them. Returns `None`
+    /// for the newest generation and the latest complete one, which must stay.
+    pub fn remove_generation(&mut self, number: u64) -> Option<Vec<String>> {
+        if self.newest().into_iter().chain(self.latest()).any(|it| it.generation == number) {
+            return None;
+        }
+        let generations = self.generations.extract_if(.., |it| it.generation == number);
+        let topics =
+            self.deleted_topics.extract_if(.., |it| it.is_rewound && it.generation == number);
+        let topics = topics.map(|it| it.describe());
+        Some(generations.map(|_| format!("generation {number}")).chain(topics).collect())
+    }
+
+    /// Names the rewound topics among those that it drops.
+    fn expire_topics(&mut self, ms: i64, pinned: &BTreeSet<u64>, now_ms: i64) -> Vec<String> {
+        let is_held = |it: &DeletedTopic| it.is_unconfirmed || pinned.contains(&it.generation);
+        let last: BTreeMap<_, _> = self.rewound_topics().map(|it| (it.id, it.generation)).collect();
+        let mut rewinds = BTreeMap::<Uuid, usize>::new();
+        let is_expired = |it: &mut DeletedTopic| {
+            let is_old = now_ms.saturating_sub(it.deleted_ms) >= ms;
+            let count = rewinds.entry(it.id).or_default();
+            *count += usize::from(it.is_rewound && !is_old);
+            let is_repeated =
+                it.is_rewound && *count > FIRST_REWINDS && last.get(&it.id) != Some(&it.generation);
+            (is_old || is_repeated) && !is_held(it)
+        };
+        let mut dropped: Vec<_> = self.deleted_topics.extract_if(.., is_expired).collect();
+        for is_rewound in [false, true] {
+            let counts = |it: &DeletedTopic| it.is_rewound == is_rewound && !is_held(it);
+            let mut remaining = self.deleted_topics.iter().filter(|it| counts(it)).count();
+            dropped.extend(self.deleted_topics.extract_if(.., |it| {
+                let is_excess = remaining > DELETED_TOPICS_MAX && counts(it);
+                remaining -= usize::from(is_excess);
+                is_excess
+            }));
+        }
+        dropped.iter().filter(|it| it.is_rewound).map(DeletedTopic::describe).collect()
     }
 
     /// The first generation, complete if possible, of the last `count` periods that have any.
     /// Neither a pause in backups nor a jump of the clock can therefore expire them all.
+    ///
+    /// If that generation is damaged, the first one without known damage is added. The damaged one
+    /// stays, because it may have the only copy of other records.
     fn first_of_periods(&self, days: i64, count: usize) -> Vec<u64> {
-        let mut firsts = BTreeMap::new();
+        let mut periods = BTreeMap::<i64, Vec<&GenerationSummary>>::new();
         for it in &self.generations {
             let period = (it.started_ms.div_euclid(DAY_MS) + EPOCH_WEEKDAY).div_euclid(days);
-            let rank = (it.is_partial(), it.generation);
-            let first = firsts.entry(period).or_insert(rank);
-            *first = rank.min(*first);
+            periods.entry(period).or_default().push(it);
         }
-        let numbers: BTreeSet<_> = firsts.into_values().map(|(_, number)| number).collect();
-        numbers.into_iter().rev().take(count).collect()
+        let is_intact = |number: &u64| !self.read_back.generations.contains_key(number);
+        let mut firsts = BTreeMap::new();
+        for mut members in periods.into_values() {
+            members.sort_by_key(|it| (it.is_partial(), it.generation));
+            let intact = members.iter().map(|it| it.generation).find(is_intact);
+            firsts.extend(members.first().map(|first| (first.generation, intact)));
+        }
+        let kept = firsts.into_iter().rev().take(count);
+        kept.flat_map(|(first, intact)| intact.into_iter().chain([first])).collect()
     }
 
     /// The last generation that can no longer add references to objects.

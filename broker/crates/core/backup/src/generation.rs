@@ -56,6 +56,10 @@ pub struct PartitionBackup {
     /// Whether a cluster link was copying the log, so its producers may be of another cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_foreign_producers: bool,
+    /// Whether the leader found other records than the previous generation has at the same offsets
+    /// and leader epoch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rewritten: bool,
 }
 
 impl Generation {

@@ -1,22 +1,29 @@
-//! The findings of reading samples of the backups.
+//! The known damage in the bucket, and the position of the read-back.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_tiering::RemoteSegment;
+use barnabas_tiering::{ObjectId, ObjectKind, RemoteSegment};
 use serde::{Deserialize, Serialize};
 
 use crate::generation::Generation;
 
-const DAMAGED_MAX: usize = 100;
-
-/// What the coordinator knows about the integrity of the newest generation.
+/// What the coordinator knows about the integrity of the bucket. The read-back, the sweeper and the
+/// rewriting of packs all record their findings here.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReadBack {
-    /// The last sample after which no damage was known.
+    /// The last sample after which no damage of the newest generation was known.
     pub last_verified: Option<LastVerified>,
-    /// The log keys of up to 100 damaged segments or packs, which leaders replace if they can.
+    /// The log keys of the newest generation's damaged segments or packs, which leaders replace if
+    /// they can.
     pub damaged: BTreeSet<String>,
+    /// The referenced objects that the sweeper's last scan found missing or unreadable. A segment
+    /// has its log key.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub lost: BTreeSet<String>,
+    /// The damaged generations, each with the key of one damaged object.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub generations: BTreeMap<u64, String>,
     /// The position of the next sample among the generation's segments.
     pub cursor: usize,
 }
@@ -32,6 +39,8 @@ pub struct LastVerified {
 }
 
 impl ReadBack {
+    /// The limit of `damaged` and of `lost`.
+    pub const KEYS_MAX: usize = 100;
     /// A sample ends after this many segments.
     pub const SAMPLE_SEGMENTS: usize = 16;
     /// A sample also ends with the segment that reaches this size.
@@ -41,6 +50,7 @@ impl ReadBack {
     /// turn, with their partitions' leader epochs. Adds one damaged segment, chosen by `random`,
     /// in case a user has put it back.
     pub fn sample(&mut self, newest: &Generation, random: usize) -> Vec<(RemoteSegment, i32)> {
+        self.add_lost_of(newest);
         let mut all: Vec<(&RemoteSegment, i32)> = Vec::new();
         for (_, log) in newest.logs() {
             all.extend(log.segments.iter().map(|segment| (segment, log.leader_epoch)));
@@ -64,15 +74,64 @@ impl ReadBack {
     pub fn record(&mut self, segment: &RemoteSegment, is_intact: bool) -> bool {
         let key = segment.log_key();
         if is_intact && segment.pack.is_none() {
-            self.damaged.remove(&key);
+            self.clear(&key);
         }
-        if is_intact || self.damaged.contains(&key) {
-            return false;
-        }
-        // Damage that cannot be repaired must not block other repairs.
-        if self.damaged.len() >= DAMAGED_MAX {
-            self.damaged.pop_first();
-        }
-        self.damaged.insert(key)
+        !is_intact && insert(&mut self.damaged, key)
     }
+
+    /// Records that all of the newest generation's data in an object is intact.
+    pub fn clear(&mut self, key: &str) {
+        self.damaged.remove(key);
+        self.lost.remove(key);
+    }
+
+    /// Records an object that the sweeper has found missing or unreadable.
+    pub fn record_lost(&mut self, key: &str) {
+        let index = ObjectId::from_key(key).filter(|(_, kind)| *kind == ObjectKind::Index);
+        let log_key = index.map(|(id, _)| id.key(ObjectKind::Log));
+        insert(&mut self.lost, log_key.unwrap_or_else(|| key.to_owned()));
+    }
+
+    /// Ends the sample of `newest`, which counts as `verified` only if none of its objects is known
+    /// to be damaged. Otherwise, returns the key of one.
+    pub fn conclude(&mut self, newest: &Generation, verified: LastVerified) -> Option<String> {
+        self.add_lost_of(newest);
+        let key = self.damaged.first().cloned();
+        self.record_generation(verified.generation, key.clone());
+        if key.is_none() {
+            self.last_verified = Some(verified);
+        }
+        key
+    }
+
+    /// Records the check of a generation, with the key of a damaged object if it has one.
+    pub fn record_generation(&mut self, generation: u64, damage: Option<String>) {
+        self.generations.remove(&generation);
+        self.generations.extend(damage.map(|key| (generation, key)));
+    }
+
+    /// The keys of all objects that are known to be damaged.
+    pub fn keys(&self) -> BTreeSet<String> {
+        self.damaged.iter().chain(&self.lost).chain(self.generations.values()).cloned().collect()
+    }
+
+    fn add_lost_of(&mut self, newest: &Generation) {
+        if self.lost.is_empty() {
+            return;
+        }
+        for key in newest.segments().map(RemoteSegment::log_key) {
+            if self.lost.contains(&key) {
+                insert(&mut self.damaged, key);
+            }
+        }
+    }
+}
+
+/// Returns whether `key` is new.
+fn insert(keys: &mut BTreeSet<String>, key: String) -> bool {
+    // Damage that cannot be repaired must not block other repairs.
+    if keys.len() >= ReadBack::KEYS_MAX && !keys.contains(&key) {
+        keys.pop_first();
+    }
+    keys.insert(key)
 }

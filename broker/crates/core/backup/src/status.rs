@@ -33,6 +33,8 @@ pub struct BackupStatus {
     /// The ids of up to 100 topics whose objects are kept, because they are absent from the
     /// metadata without a recorded deletion. Only the coordinator has them.
     pub unknown_topics: Vec<String>,
+    /// Names the topics whose logs went backwards, while their earlier backups are kept.
+    pub rewind_warning: Option<String>,
 }
 
 /// A complete generation.

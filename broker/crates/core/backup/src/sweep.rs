@@ -4,14 +4,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_bugs::{Bug, is_seeded};
-use barnabas_tiering::layout::deleted_topic;
+use barnabas_bugs::{Bug, invariant, is_seeded};
+use barnabas_tiering::layout::{CLAIM_KEY, deleted_topic};
 use barnabas_tiering::{Committer, Manifest, ObjectId, ObjectKind, PartitionId, RemoteSegment};
 use barnabas_wire::Uuid;
 
 use crate::catalog::Catalog;
 use crate::generation::Generation;
-use crate::object::generation_of;
+use crate::object::{catalog_key, generation_of};
 
 /// One pass over the bucket. The caller must read in this order: the listing, the metadata image,
 /// the manifests, the catalog.
@@ -135,6 +135,19 @@ impl Scan {
         kept
     }
 
+    /// Whether the deletion of `key` would destroy something in use. Repeats, from other state,
+    /// what removes keys from `unreferenced`.
+    fn is_in_use(&self, key: &str) -> bool {
+        let cluster_id = key.split('/').next().unwrap_or_default();
+        let manifest = PartitionId::from_manifest_key(cluster_id, key);
+        let topic = ObjectId::from_key(key).map(|(id, _)| id.partition.topic_id);
+        self.referenced.contains(key)
+            || key == CLAIM_KEY
+            || key == catalog_key(cluster_id)
+            || manifest.is_some_and(|it| self.revisions.contains_key(&it))
+            || topic.is_some_and(|it| self.unknown.contains(&it))
+    }
+
     /// The manifest that may still commit `key`, and its current revision.
     fn pending_commit(&self, key: &str) -> Option<(PartitionId, u64)> {
         let (id, _) = ObjectId::from_key(key)?;
@@ -175,6 +188,8 @@ pub struct Sweep {
     pub unknown: Vec<Uuid>,
     /// See [`Scan::take_unlisted`].
     pub unlisted: BTreeSet<String>,
+    /// A key in use that a bug has selected for deletion. `delete` is then empty.
+    pub violation: Option<String>,
 }
 
 impl Orphans {
@@ -214,6 +229,10 @@ impl Orphans {
             }
             self.marks
                 .insert(key, mark.unwrap_or(Mark { since_ms: now_ms, is_pending, generation }));
+        }
+        sweep.violation = sweep.delete.iter().find(|key| scan.is_in_use(key)).cloned();
+        if !invariant!(sweep.violation.is_none(), "{:?} is in use", sweep.violation) {
+            sweep.delete.clear();
         }
         sweep.waiting = self.marks.len() - sweep.delete.len();
         sweep

@@ -2,6 +2,8 @@ mod catalog;
 mod cost;
 mod metadata;
 mod plan;
+mod retention;
+mod rewind;
 mod sweep;
 
 use std::ops::Range;

@@ -17,6 +17,12 @@ use crate::error::Result;
 use crate::service::Backups;
 use crate::{packs, secrets};
 
+/// The topics that are rewound together get separate lists, so that each can expire alone, unless
+/// that needs more than this many.
+const REWOUND_LISTS_MAX: usize = 100;
+/// The number of rewound topics that the log names.
+const NAMED_TOPICS_MAX: usize = 10;
+
 /// Adds the running generation to `catalog`, which the caller must store. `image` must be newer
 /// than all parts, so that its leader epochs and producer ids cover the records.
 pub(crate) async fn complete(
@@ -36,12 +42,13 @@ pub(crate) async fn complete(
     for segment in packs::rewrite(backups, running.generation, &mut content).await? {
         backups.findings.update(catalog, |state| state.record(&segment, false));
     }
-    let existing = content.topics.iter().map(|topic| topic.id).collect();
     let mut summary = GenerationSummary {
         topic_defaults: snapshot::topic_defaults(image, static_config.file()),
         secrets,
         ..GenerationSummary::of(running, &content)
     };
+    let existing = content.topics.iter().map(|topic| topic.id).collect();
+    let losses = Losses::find(&backups.reader, catalog, previous, &content).await?;
     let (mut image, mut base) = (Image::clone(image), Arc::new(TopicList::default()));
     if catalog.uses_v2 {
         summary.next_producer_id = Some(std::mem::take(&mut image.producer_ids).next_producer_id);
@@ -64,7 +71,7 @@ pub(crate) async fn complete(
         summary.topics = top.clone();
         summary.base_bytes = layer.bases.iter().map(|it| it.bytes).sum();
     }
-    let deleted = retain_deleted(backups, catalog, running, previous, existing).await?;
+    let deleted = retain(backups, catalog, running, losses, existing).await?;
     summary.completed_ms = backups.clock().wall_ms();
     catalog.complete(summary, deleted);
     Ok(())
@@ -87,43 +94,68 @@ async fn assemble(
     Ok(backups.bucket.blocking(move || coverage.assemble(&image)).await?)
 }
 
-/// The latest readable generation, and its topics that are neither `existing` nor retained yet.
-/// `previous` is the newest generation's list, which has no layers if it is damaged.
-pub(crate) async fn gone_topics(
-    reader: &BackupReader,
-    catalog: &Catalog,
-    previous: &TopicList,
-    existing: &BTreeSet<Uuid>,
-) -> Result<(GenerationSummary, Vec<TopicBackup>)> {
-    let gone = |last: &GenerationSummary, content: &Generation| {
-        let retained = catalog.deleted_topics.iter().filter(|it| it.generation >= last.generation);
-        let retained: BTreeSet<_> = retained.map(|it| it.id).collect();
-        let absent = content.topics.iter().filter(|it| !existing.contains(&it.id));
-        (last.clone(), absent.filter(|it| !retained.contains(&it.id)).cloned().collect::<Vec<_>>())
-    };
-    if let Some(newest) = catalog.newest().filter(|_| !previous.layers.is_empty()) {
-        return Ok(gone(newest, &previous.content));
-    }
-    for last in catalog.generations.iter().rev() {
-        match reader.generation(last).await {
-            Err(error) if error.is_damage() => {}
-            result => return Ok(gone(last, &result?)),
-        }
-    }
-    Ok((GenerationSummary::default(), Vec::new()))
+/// The topics of the latest readable generation that the next one does not continue, and that are
+/// not retained yet.
+#[derive(Debug, Default)]
+pub(crate) struct Losses {
+    pub last: GenerationSummary,
+    /// The topics that no longer exist.
+    pub gone: Vec<TopicBackup>,
+    /// The topics with a log that went backwards.
+    pub rewound: Vec<TopicBackup>,
 }
 
-/// Copies the backed-up topics that are not `known` to lists and packs of their own. Lets the
-/// retained topics expire that have a deletion marker, or that are backed up again.
-async fn retain_deleted(
+impl Losses {
+    /// `previous` is the newest generation's list, which has no layers if it is damaged.
+    pub(crate) async fn find(
+        reader: &BackupReader,
+        catalog: &Catalog,
+        previous: &TopicList,
+        next: &Generation,
+    ) -> Result<Self> {
+        if let Some(newest) = catalog.newest().filter(|_| !previous.layers.is_empty()) {
+            return Ok(Self::between(catalog, newest, &previous.content, next));
+        }
+        for last in catalog.generations.iter().rev() {
+            match reader.generation(last).await {
+                Err(error) if error.is_damage() => {}
+                result => return Ok(Self::between(catalog, last, &result?, next)),
+            }
+        }
+        Ok(Self::default())
+    }
+
+    fn between(
+        catalog: &Catalog,
+        last: &GenerationSummary,
+        content: &Generation,
+        next: &Generation,
+    ) -> Self {
+        let retained = catalog.deleted_topics.iter().filter(|it| it.generation >= last.generation);
+        let retained: BTreeSet<_> = retained.map(|it| it.id).collect();
+        let is_new = |topic: &&TopicBackup| !retained.contains(&topic.id);
+        let existing: BTreeSet<_> = next.topics.iter().map(|topic| topic.id).collect();
+        let absent = content.topics.iter().filter(|it| !existing.contains(&it.id));
+        let rewound = content.rewound_topics(next, &last.topic_defaults).into_iter();
+        Self {
+            last: last.clone(),
+            gone: absent.filter(is_new).cloned().collect(),
+            rewound: rewound.filter(is_new).cloned().collect(),
+        }
+    }
+}
+
+/// Copies the lost topics to lists and packs of their own. Lets the retained topics expire that
+/// have a deletion marker, or that are `known` because they are backed up again.
+async fn retain(
     backups: &Backups,
     catalog: &mut Catalog,
     running: Running,
-    previous: &TopicList,
+    losses: Losses,
     mut known: BTreeSet<Uuid>,
 ) -> Result<Vec<DeletedTopic>> {
+    let Losses { last, gone, rewound } = losses;
     let cluster_id = backups.bucket.cluster_id();
-    let (last, gone) = gone_topics(&backups.reader, catalog, previous, &known).await?;
     if !gone.is_empty() || catalog.deleted_topics.iter().any(|topic| topic.is_unconfirmed) {
         let markers = backups.bucket.reader().list(&deletions_prefix(cluster_id)).await?;
         known.extend(markers.iter().filter_map(|it| deleted_topic(cluster_id, &it.key)));
@@ -138,6 +170,19 @@ async fn retain_deleted(
     if !confirmed.is_empty() {
         lists.push((confirmed, false));
     }
+    let rewound_ids: BTreeSet<_> = rewound.iter().map(|topic| topic.id).collect();
+    if !rewound.is_empty() {
+        let topics: Vec<_> = rewound.iter().take(NAMED_TOPICS_MAX).map(|it| &it.name).collect();
+        tracing::warn!(
+            ?topics,
+            count = rewound.len(),
+            generation = last.generation,
+            "logs went backwards; keeping their last backup like that of a deleted topic: get the \
+             lost records back with `barnabas topic restore NAME --generation NUMBER --to NEW`"
+        );
+        let size = rewound.len().div_ceil(REWOUND_LISTS_MAX);
+        lists.extend(rewound.chunks(size).map(|topics| (topics.to_vec(), false)));
+    }
     let (prefix, mut deleted) = (generation_prefix(cluster_id, running.generation), Vec::new());
     for (topics, is_unconfirmed) in lists {
         let mut list = Generation { topics };
@@ -147,7 +192,8 @@ async fn retain_deleted(
         let now_ms = backups.clock().wall_ms();
         for topic in &list.topics {
             let entry = DeletedTopic::new(topic, &last, object.clone(), now_ms);
-            deleted.push(DeletedTopic { is_unconfirmed, ..entry });
+            let is_rewound = rewound_ids.contains(&topic.id);
+            deleted.push(DeletedTopic { is_unconfirmed, is_rewound, ..entry });
         }
     }
     Ok(deleted)

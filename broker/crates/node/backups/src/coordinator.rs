@@ -8,10 +8,12 @@ use barnabas_backup::{
     Catalog, Coverage, Part, Phase, Positions, Running, TopicList, generation_prefix,
 };
 use barnabas_metadata::{FormatVersion, Image};
+use barnabas_objects::Condition;
 use barnabas_tiering::{PartitionId, format};
 
 use crate::completion::complete;
 use crate::error::{BackupError, Result};
+use crate::retention::{Policy, log_expired};
 use crate::service::{Backups, Metadata, Task, millis};
 
 /// The number of missing partitions that the status names.
@@ -35,8 +37,10 @@ struct Progress {
 pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
     backups.bucket.claimed().await;
     let mut progress = None;
+    let mut policy = Policy::new(backups.node_id, metadata.static_config().file());
     loop {
-        let result = Box::pin(step(&backups, metadata.as_ref(), &mut progress)).await;
+        policy.observe(&metadata.image());
+        let result = Box::pin(step(&backups, metadata.as_ref(), &mut policy, &mut progress)).await;
         let missing = progress.as_ref().map(|it| it.waiting_for(&metadata.image()));
         backups.set_waiting_for(missing.unwrap_or_default());
         let pause = backups.report(Task::Coordinator, result).unwrap_or(backups.poll() * 5);
@@ -48,6 +52,7 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
 async fn step(
     backups: &Backups,
     metadata: &dyn Metadata,
+    policy: &mut Policy,
     slot: &mut Option<Progress>,
 ) -> Result<Duration> {
     // Kafka leaders upload nothing. Every broker reports this: Kafka may have the lowest id.
@@ -63,6 +68,7 @@ async fn step(
         if idle.is_zero() {
             catalog.uses_v2 |= metadata.image().format_version() >= FormatVersion::V0_4;
             catalog.read_back = backups.findings.get(&catalog);
+            policy.share(&mut catalog);
             catalog.start(backups.clock().wall_ms());
             backups.replace(catalog, condition).await?;
         }
@@ -88,16 +94,34 @@ async fn step(
         }
         Err(error) => return Err(error),
     }
-    let generation = running.generation;
-    let stale = catalog.find(Some(generation)).map(|it| it.stale_partitions.clone());
-    match (backups.replace(catalog, condition).await?, stale) {
-        (true, Some(stale)) if stale.is_empty() => tracing::info!(generation, "backup complete"),
-        (true, Some(stale)) => {
-            tracing::warn!(generation, ?stale, "backup is partial: bring the partitions online");
-        }
-        _ => {}
-    }
+    commit(backups, metadata, policy, catalog, condition, running.generation).await?;
     Ok(Duration::ZERO)
+}
+
+/// Stores the end of a phase. If that has completed `generation`, applies retention first.
+async fn commit(
+    backups: &Backups,
+    metadata: &dyn Metadata,
+    policy: &mut Policy,
+    mut catalog: Catalog,
+    condition: Condition,
+    generation: u64,
+) -> Result<()> {
+    let Some(stale) = catalog.find(Some(generation)).map(|it| it.stale_partitions.clone()) else {
+        return backups.replace(catalog, condition).await.map(drop);
+    };
+    catalog.read_back = backups.findings.get(&catalog);
+    let expired = policy.expire(&mut catalog, &metadata.image(), backups.clock().wall_ms());
+    if !backups.replace(catalog, condition).await? {
+        return Ok(());
+    }
+    if stale.is_empty() {
+        tracing::info!(generation, "backup complete");
+    } else {
+        tracing::warn!(generation, ?stale, "backup is partial: bring the partitions online");
+    }
+    log_expired(&expired);
+    Ok(())
 }
 
 impl Progress {
@@ -153,7 +177,6 @@ impl Progress {
             let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
             let (previous, config) = (&self.previous, metadata.static_config());
             Box::pin(complete(backups, catalog, self.running, previous, &image, config)).await?;
-            backups.expire(catalog, &metadata.image());
         }
         Ok(true)
     }

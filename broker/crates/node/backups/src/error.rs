@@ -53,10 +53,17 @@ pub(crate) enum BackupError {
     )]
     Damaged(String),
     #[error(
-        "the older generation {0} is damaged: put the object back, or use other generations until \
-         it expires: {1}"
+        "the older generation {0} needs the damaged object {1}: put the object back, or give the \
+         generation up with `barnabas-broker purge-unreadable-backups --generation {0}`"
     )]
-    OlderDamaged(u64, ReadError),
+    OlderDamaged(u64, String),
+    #[error(
+        "a partition is not backed up, and nothing is deleted, while its manifest is unreadable: \
+         put the object back, or else delete the partition's manifest.json or its topic: {0}"
+    )]
+    UnreadableManifest(BucketError),
+    #[error("nothing was deleted, because {0} is in use but was selected: report this bug")]
+    InUse(String),
     #[error(
         "nothing is deleted while a backup's topic list is unreadable: put the object back, or run \
          `barnabas-broker purge-unreadable-backups`: {0}"
@@ -64,4 +71,36 @@ pub(crate) enum BackupError {
     UnreadableList(ReadError),
     #[error("{0}: {1}")]
     Partition(String, Box<BackupError>),
+}
+
+impl BackupError {
+    /// The error of an operation that reads a partition's manifest.
+    pub(crate) fn of_manifest(error: BucketError) -> Self {
+        if error.is_damage() { Self::UnreadableManifest(error) } else { error.into() }
+    }
+
+    /// Whether a partition's log or manifest is the cause, as opposed to the store.
+    pub(crate) fn is_unreadable_partition(&self) -> bool {
+        matches!(self, Self::Log(_) | Self::NoBatch(_) | Self::UnreadableManifest(_))
+    }
+
+    /// The object that makes a description unreadable.
+    pub(crate) fn unreadable_key(&self) -> Option<&str> {
+        match self {
+            Self::UnreadableList(error) => damaged_key(error),
+            Self::UnreadableManifest(
+                BucketError::Store(StoreError::NotFound(key)) | BucketError::Format { key, .. },
+            ) => Some(key),
+            _ => None,
+        }
+    }
+}
+
+/// The object that `error` reports as missing or corrupt.
+pub(crate) fn damaged_key(error: &ReadError) -> Option<&str> {
+    match error {
+        ReadError::Store(StoreError::NotFound(key)) => Some(key),
+        ReadError::Content { key, .. } if error.is_damage() => Some(key),
+        _ => None,
+    }
 }

@@ -7,6 +7,7 @@ mod error;
 mod older;
 mod packs;
 mod partition;
+mod retention;
 mod round;
 mod sample;
 mod secrets;
@@ -31,7 +32,7 @@ pub fn start(tasks: &mut JoinSet<()>, backups: &Arc<Backups>, metadata: &Arc<dyn
     tasks.spawn(inherit(deletions::run(Arc::clone(backups))));
     if backups.settings.enabled {
         tasks.spawn(inherit(coordinator::run(Arc::clone(backups), Arc::clone(metadata))));
-        tasks.spawn(inherit(uploader::run(Arc::clone(backups))));
+        tasks.spawn(inherit(uploader::run(Arc::clone(backups), Arc::clone(metadata))));
         tasks.spawn(inherit(verifier::run(Arc::clone(backups), Arc::clone(metadata))));
     }
 }

@@ -1,94 +1,110 @@
-//! Reads back the generations before the newest. They are immutable, so damage is only reported.
+//! Reads back the generations before the newest. They are immutable, so damage is only recorded.
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::{Catalog, Generation, GenerationSummary, ReadBack};
-use barnabas_backup_store::{BackupReader, ReadError};
+use barnabas_backup::{Generation, GenerationSummary, ReadBack};
+use barnabas_backup_store::ReadError;
 use barnabas_tiering::RemoteSegment;
 
-use crate::error::BackupError;
-use crate::sample::{check_descriptions, find_damage};
+use crate::error::{BackupError, damaged_key};
+use crate::sample::{Checker, check_descriptions, find_damage, read_descriptions};
 
+/// The limit of a sample's segments, and of the objects with known damage that it reads again.
 const SAMPLE_SEGMENTS: usize = 4;
 
-/// The coordinator's position and findings, which are only in memory.
+/// Segments with the leader epochs of their partitions.
+type Segments = Vec<(RemoteSegment, i32)>;
+
+/// The coordinator's position, which is only in memory.
 #[derive(Default)]
 pub(crate) struct OlderGenerations {
     /// The generation that was checked last.
     last: u64,
-    /// By generation, the position at which to repeat the sample, and its error.
-    damaged: BTreeMap<u64, (usize, ReadError)>,
 }
 
 impl OlderGenerations {
     /// Samples the next generation, and adds the bytes to `debt`. Fails while any is damaged.
     pub(crate) async fn check(
         &mut self,
-        reader: &BackupReader,
-        catalog: &Catalog,
+        checker: Checker<'_>,
         newest: &Generation,
         random: usize,
         debt: &mut u64,
     ) -> Result<(), BackupError> {
-        self.damaged.retain(|number, _| catalog.find(Some(*number)).is_some());
+        let Checker { reader, findings, catalog, .. } = checker;
         let Some((latest, older)) = catalog.generations.split_last() else { return Ok(()) };
         // In ascending order, the turn would follow the new generations and never wrap around.
         let next = older.iter().rfind(|it| it.generation < self.last).or(older.last());
         let Some(summary) = next else { return Ok(()) };
         self.last = summary.generation;
-        let mut cursor = self.damaged.get(&self.last).map_or(random, |it| it.0);
         let result = if summary.topics == latest.topics {
-            check_descriptions(reader, summary).await
+            check_descriptions(reader, summary).await.map(|()| None)
         } else {
-            read(reader, summary, newest, &mut cursor, debt).await
+            read(checker, summary, newest, random, debt).await
         };
-        match result {
-            Ok(()) => self.damaged.remove(&self.last),
-            Err(error) if error.is_damage() => self.damaged.insert(self.last, (cursor, error)),
-            Err(error) => return Err(error.into()),
+        let damage = match result {
+            Ok(damage) => damage,
+            Err(error) => Some(damaged_key(&error).map(str::to_owned).ok_or(error)?),
         };
-        let Some((number, (_, error))) = self.damaged.last_key_value() else { return Ok(()) };
-        Err(BackupError::OlderDamaged(*number, error.clone()))
+        findings.update(catalog, |state| {
+            state.record_generation(summary.generation, damage);
+            let Some((number, key)) = state.generations.last_key_value() else { return Ok(()) };
+            Err(BackupError::OlderDamaged(*number, key.clone()))
+        })
     }
 }
 
-/// Reads the descriptions and a sample. Leaves `cursor` at the segment that failed.
+/// Reads the descriptions, the objects with known damage, and a sample. Returns the log key of a
+/// damaged segment.
 async fn read(
-    reader: &BackupReader,
+    checker: Checker<'_>,
     summary: &GenerationSummary,
     newest: &Generation,
-    cursor: &mut usize,
+    random: usize,
     debt: &mut u64,
-) -> Result<(), ReadError> {
-    check_descriptions(reader, summary).await?;
-    let segments = sample(&reader.generation(summary).await?, newest, *cursor);
-    for (position, segment, epoch) in segments {
-        *cursor = position;
-        find_damage(reader, &segment, epoch, debt).await?.map_or(Ok(()), Err)?;
+) -> Result<Option<String>, ReadError> {
+    let mut own = own_segments(&read_descriptions(checker.reader, summary).await?, newest);
+    let state = checker.findings.get(checker.catalog);
+    for (key, segments) in suspects(&own, &state, summary.generation) {
+        if !checker.is_intact(&segments, debt).await? {
+            return Ok(Some(key));
+        }
+    }
+    let first = random.checked_rem(own.len()).unwrap_or(0);
+    own.rotate_left(first);
+    own.truncate(SAMPLE_SEGMENTS);
+    for (segment, epoch) in own {
+        if find_damage(checker.reader, &segment, epoch, debt).await?.is_some() {
+            return Ok(Some(segment.log_key()));
+        }
         if *debt >= ReadBack::SAMPLE_BYTES {
             break;
         }
     }
-    Ok(())
+    Ok(None)
 }
 
-/// The segments from `cursor` on that `newest` lacks, with their positions and leader epochs.
-fn sample(
-    old: &Generation,
-    newest: &Generation,
-    cursor: usize,
-) -> Vec<(usize, RemoteSegment, i32)> {
+/// The segments that `newest` lacks.
+fn own_segments(old: &Generation, newest: &Generation) -> Segments {
     let current: BTreeMap<_, _> = newest.logs().collect();
-    let (mut own, mut position) = (Vec::new(), 0_usize);
+    let mut own = Vec::new();
     for (id, log) in old.logs() {
-        for segment in &log.segments {
-            if current.get(&id).is_none_or(|it| !it.has(segment)) {
-                own.push((position, segment, log.leader_epoch));
-            }
-            position += 1;
-        }
+        let is_own = |it: &&RemoteSegment| current.get(&id).is_none_or(|new| !new.has(it));
+        own.extend(log.segments.iter().filter(is_own).map(|it| (it.clone(), log.leader_epoch)));
     }
-    let first = own.iter().position(|it| it.0 == cursor).or(cursor.checked_rem(own.len()));
-    own.rotate_left(first.unwrap_or(0));
-    own.into_iter().take(SAMPLE_SEGMENTS).map(|(at, it, epoch)| (at, it.clone(), epoch)).collect()
+    own
+}
+
+/// The segments in objects with known damage, by key. The generation's recorded damage is first.
+fn suspects(
+    own: &[(RemoteSegment, i32)],
+    state: &ReadBack,
+    generation: u64,
+) -> Vec<(String, Segments)> {
+    let (known, mut objects) = (state.keys(), BTreeMap::<String, Segments>::new());
+    for (segment, epoch) in own.iter().filter(|it| known.contains(&it.0.log_key())) {
+        objects.entry(segment.log_key()).or_default().push((segment.clone(), *epoch));
+    }
+    let recorded = state.generations.get(&generation).and_then(|key| objects.remove_entry(key));
+    recorded.into_iter().chain(objects).take(SAMPLE_SEGMENTS).collect()
 }

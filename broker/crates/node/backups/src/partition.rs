@@ -7,7 +7,7 @@ use std::sync::Arc;
 use barnabas_backup::{BackupPlan, BackupStep, Cut, PACKED_SEGMENT_BYTES, PartitionBackup};
 use barnabas_partitions::{ReadKind, Replica};
 use barnabas_storage::{ExportRequest, Log, LogSlice};
-use barnabas_tiered_storage::{lineage, partition_id, repair};
+use barnabas_tiered_storage::{has_rewritten, lineage, partition_id, repair};
 use barnabas_tiering::{Committer, Manifest, RemoteSegment};
 
 use crate::error::{BackupError, Result};
@@ -25,6 +25,9 @@ pub(crate) struct PartitionUpload {
     pub repairs: Option<Arc<BTreeSet<String>>>,
     /// The entry of the previous generation, or an empty one.
     pub previous: Arc<PartitionBackup>,
+    /// Whether `previous` may be from before this broker started, and so from before a volume
+    /// snapshot was put back.
+    pub follows_restart: bool,
     /// The reusable segments, ascending. Uploads are added even if the attempt fails later.
     pub segments: Vec<RemoteSegment>,
     /// The segments that the caller must store in a pack; `None` if the catalog allows no packs.
@@ -39,6 +42,8 @@ struct Snapshot {
     compacted_bytes: Option<u64>,
     /// Whether no record of the previous generation was deleted.
     keeps_previous: bool,
+    /// See [`PartitionBackup::is_rewritten`].
+    is_rewritten: bool,
 }
 
 impl PartitionUpload {
@@ -60,13 +65,15 @@ impl PartitionUpload {
         truncations: u64,
     ) -> Result<Option<PartitionBackup>> {
         if let Some(damaged) = &self.repairs {
-            Box::pin(repair(&backups.bucket, &self.replica, &mut self.segments, damaged)).await?;
+            let repaired = repair(&backups.bucket, &self.replica, &mut self.segments, damaged);
+            Box::pin(repaired).await.map_err(BackupError::of_manifest)?;
         }
         let (replica, reusable) = (Arc::clone(&self.replica), self.segments.clone());
         let (manifest, previous) = (self.manifest(backups).await?, Arc::clone(&self.previous));
+        let follows_restart = self.follows_restart;
         let job = move || {
             let tiered = manifest.as_deref().map_or(&[][..], Manifest::segments);
-            snapshot(&replica, tiered, &reusable, &previous)
+            snapshot(&replica, tiered, reusable, &previous, follows_restart)
         };
         // A link can release or claim the topic while the snapshot is taken.
         let was_copy =
@@ -95,6 +102,7 @@ impl PartitionUpload {
             end_offset: snapshot.plan.offsets.end,
             segments,
             has_foreign_producers,
+            is_rewritten: snapshot.is_rewritten,
             ..PartitionBackup::default()
         };
         if snapshot.keeps_previous {
@@ -116,7 +124,8 @@ impl PartitionUpload {
         if recent.is_some() {
             return Ok(recent);
         }
-        Ok(backups.bucket.manifest(id, None).await?.map(Arc::new))
+        let stored = backups.bucket.manifest(id, None).await.map_err(BackupError::of_manifest)?;
+        Ok(stored.map(Arc::new))
     }
 
     /// Stops early after a truncation.
@@ -201,8 +210,9 @@ pub(crate) fn is_covered(
 fn snapshot(
     replica: &Replica,
     tiered: &[RemoteSegment],
-    reusable: &[RemoteSegment],
+    mut reusable: Vec<RemoteSegment>,
     previous: &PartitionBackup,
+    follows_restart: bool,
 ) -> Result<Option<Snapshot>> {
     let log = &replica.log;
     let (start_offset, closed) = (log.start_offset(), closed_sizes(log));
@@ -222,9 +232,19 @@ fn snapshot(
     if cut.is_compacted && closed_sizes(log) != closed {
         return Ok(None);
     }
-    let plan = cut.plan(tiered, reusable, size)?;
-    let keeps_previous = cut.keeps(previous, size)?;
-    Ok(Some(Snapshot { plan, leader_epoch: end.leader_epoch, compacted_bytes, keeps_previous }))
+    // Reading the log in every generation would keep the files of idle partitions open.
+    let suspects = previous.segments.iter().rev().filter(|_| follows_restart);
+    let rewritten = suspects.skip_while(|it| !cut.lineage.contains(it));
+    let rewritten: Vec<_> = rewritten.take_while(|it| has_rewritten(log, it)).collect();
+    reusable.retain(|it| !rewritten.contains(&it));
+    let is_rewritten = !rewritten.is_empty();
+    Ok(Some(Snapshot {
+        plan: cut.plan(tiered, &reusable, size)?,
+        leader_epoch: end.leader_epoch,
+        compacted_bytes,
+        keeps_previous: !is_rewritten && cut.keeps(previous, size)?,
+        is_rewritten,
+    }))
 }
 
 fn closed_sizes(log: &Log) -> Vec<u64> {

@@ -8,11 +8,9 @@ use std::time::Duration;
 use barnabas_backup::snapshot::is_same_secret;
 use barnabas_backup::status::{LastBackup, LastPartial};
 use barnabas_backup::{
-    BackupKey, BackupStatus, Catalog, Generation, ObjectRef, ReadBack, Retention, TopicList,
-    catalog_key,
+    BackupKey, BackupStatus, Catalog, Generation, ObjectRef, ReadBack, TopicList, catalog_key,
 };
 use barnabas_backup_store::{BackupReader, ReadError};
-use barnabas_metadata::restore::TopicRestore;
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::BackupMetrics;
 use barnabas_objects::{Condition, StoreError};
@@ -53,14 +51,6 @@ pub struct BackupSettings {
     pub enabled: bool,
     /// `barnabas.backup.interval.ms`.
     pub interval: Duration,
-    /// `barnabas.backup.generations`.
-    pub generations: usize,
-    /// `barnabas.backup.daily.generations`.
-    pub daily_generations: usize,
-    /// `barnabas.backup.weekly.generations`.
-    pub weekly_generations: usize,
-    /// `barnabas.backup.deleted.topic.retention.ms`.
-    pub deleted_topic_retention: Duration,
     /// `barnabas.backup.position.topics`.
     pub position_topics: Vec<String>,
     /// `barnabas.backup.key.file`.
@@ -85,7 +75,8 @@ pub struct Backups {
     pub(crate) deletion_queued: Notify,
     /// The coordinator's findings, which the start of the next generation stores in the catalog.
     pub(crate) findings: Findings,
-    started_ms: i64,
+    /// The wall time at which this broker started.
+    pub(crate) started_ms: i64,
     /// Has no errors, which are kept per task.
     status: Mutex<BackupStatus>,
     errors: Mutex<[Option<String>; 5]>,
@@ -236,13 +227,20 @@ impl Backups {
         self.bucket.store()?;
         let (catalog, condition) = self.reader.catalog_for_update().await?;
         let read_back = self.findings.get(&catalog);
-        let damaged = i64::try_from(read_back.damaged.len()).unwrap_or(i64::MAX);
-        self.metrics().damaged_objects.set(damaged);
+        let metrics = self.metrics();
+        for (gauge, count) in [
+            (&metrics.damaged_objects, read_back.damaged.len()),
+            (&metrics.bucket_damage, read_back.keys().len()),
+            (&metrics.rewound_topics, catalog.rewound_topics().count()),
+        ] {
+            gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
+        }
         let mut status = self.status.lock().unpoisoned();
         status.last_complete = catalog.latest().map(LastBackup::from);
         status.last_partial = catalog.newest().filter(|it| it.is_partial()).map(LastPartial::from);
         status.last_verified = read_back.last_verified;
         status.running = catalog.running;
+        status.rewind_warning = catalog.rewind_warning();
         Ok((catalog, condition))
     }
 
@@ -255,20 +253,6 @@ impl Backups {
             Err(StoreError::Conflict(_)) => Ok(false),
             Err(error) => Err(error.into()),
         }
-    }
-
-    /// Applies retention to the backups that no topic is being restored from.
-    pub(crate) fn expire(&self, catalog: &mut Catalog, image: &Image) {
-        let mut restores = TopicRestore::all(image);
-        restores.retain(|id, _| image.topics.by_id(*id).is_some_and(|topic| topic.is_restoring()));
-        let pinned = restores.values().map(|restore| restore.generation).collect();
-        let retention = Retention {
-            generations: self.settings.generations,
-            daily: self.settings.daily_generations,
-            weekly: self.settings.weekly_generations,
-            deleted_topic_ms: millis(self.settings.deleted_topic_retention),
-        };
-        catalog.expire(retention, &pinned, self.clock().wall_ms());
     }
 
     /// The topics of the newest generation, and their layers.
@@ -317,14 +301,16 @@ impl Backups {
     }
 }
 
-/// The read-back state. Several tasks change it, so none may write back a copy.
+/// The known damage. Several tasks change it, so none may write back a copy.
 #[derive(Debug, Default)]
 pub(crate) struct Findings(Mutex<Option<ReadBack>>);
 
 impl Findings {
-    /// This broker's findings, or else the stored ones.
+    /// This broker's findings, or else the stored ones, without generations that have expired.
     pub(crate) fn get(&self, catalog: &Catalog) -> ReadBack {
-        self.0.lock().unpoisoned().as_ref().unwrap_or(&catalog.read_back).clone()
+        let mut state = self.0.lock().unpoisoned().as_ref().unwrap_or(&catalog.read_back).clone();
+        state.generations.retain(|number, _| is_kept(catalog, *number));
+        state
     }
 
     pub(crate) fn update<T>(
@@ -332,12 +318,20 @@ impl Findings {
         catalog: &Catalog,
         change: impl FnOnce(&mut ReadBack) -> T,
     ) -> T {
-        change(self.0.lock().unpoisoned().get_or_insert_with(|| catalog.read_back.clone()))
+        let mut slot = self.0.lock().unpoisoned();
+        let state = slot.get_or_insert_with(|| catalog.read_back.clone());
+        state.generations.retain(|number, _| is_kept(catalog, *number));
+        change(state)
     }
 
     pub(crate) fn clear(&self) {
         *self.0.lock().unpoisoned() = None;
     }
+}
+
+/// The caller's copy of the catalog may be older than the generation.
+fn is_kept(catalog: &Catalog, generation: u64) -> bool {
+    generation > catalog.last_ended() || catalog.find(Some(generation)).is_some()
 }
 
 /// If a layer is damaged, the next generation starts from nothing, so that backups do not stop.

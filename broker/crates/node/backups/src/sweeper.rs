@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, ObjectRef, Orphans, Scan, Sweep};
+use barnabas_backup::{Catalog, ObjectRef, Orphans, ReadBack, Scan, Sweep};
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_objects::{Bucket, StoreError};
 use barnabas_tiering::{Manifest, PartitionId};
-use futures::future::{join_all, try_join_all};
+use futures::future::join_all;
 
 use crate::error::{BackupError, Result};
 use crate::service::{Backups, Metadata, Task, millis};
@@ -27,10 +27,16 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
             Box::pin(sweep(&backups, metadata.as_ref(), &mut orphans)).await.map(|()| true)
         } else {
             orphans = Orphans::default();
+            backups.findings.clear();
             backups.metrics().orphans.set(0);
             backups.set_unknown_topics(&[]);
             Ok(false)
         };
+        if let Some(key) = result.as_ref().err().and_then(BackupError::unreadable_key)
+            && let Ok((catalog, _)) = backups.catalog().await
+        {
+            backups.findings.update(&catalog, |state| state.record_lost(key));
+        }
         has_swept = matches!(result, Ok(true) | Err(BackupError::Missing(_)));
         backups.report(Task::Sweeper, result);
     }
@@ -64,16 +70,25 @@ async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans
     backups.set_unknown_topics(&sweep.unknown);
     sweep.unmarked.iter().for_each(|topic| backups.topic_deleted(*topic));
     let applied = apply(backups, &sweep).await;
-    let checked = check_exist(backups, current).await;
-    if backups.settings.enabled && matches!(checked, Err(BackupError::Missing(_))) {
+    let current = find_missing(backups, current).await?;
+    let older = find_missing(backups, sweep.unlisted).await?;
+    backups.findings.update(&catalog, |state| {
+        state.lost.clear();
+        // The limit must leave room for the damage of the newest generation.
+        let missing = current.iter().chain(&older).take(ReadBack::KEYS_MAX);
+        missing.for_each(|key| state.record_lost(key));
+    });
+    if backups.settings.enabled && !current.is_empty() {
         request_repair(backups).await?;
     }
-    checked?;
-    check_exist(backups, sweep.unlisted).await.and(applied)
+    current.into_iter().chain(older).next().map_or(applied, |key| Err(BackupError::Missing(key)))
 }
 
 /// Continues after a failure, such as that of a locked object, and returns the first one.
 async fn apply(backups: &Backups, sweep: &Sweep) -> Result<()> {
+    if let Some(key) = &sweep.violation {
+        return Err(BackupError::InUse(key.clone()));
+    }
     let (objects, mut outcome) = delete_all(backups.bucket.store()?, &sweep.delete).await;
     if objects > 0 {
         backups.metrics().deleted_objects.inc_by(objects);
@@ -99,15 +114,24 @@ async fn delete_all(store: &Bucket, keys: &[String]) -> (u64, Result<()>) {
     (deleted, outcome)
 }
 
-async fn check_exist(backups: &Backups, keys: BTreeSet<String>) -> Result<()> {
+/// Stops when it has found as many as the findings can hold.
+async fn find_missing(backups: &Backups, keys: BTreeSet<String>) -> Result<Vec<String>> {
+    let mut missing = Vec::new();
     for keys in Vec::from_iter(keys).chunks(CONCURRENT_REQUESTS) {
         let reads: Vec<_> = keys.iter().map(|key| backups.bucket.reader().size(key)).collect();
-        try_join_all(reads).await.map_err(|error| match error {
-            StoreError::NotFound(key) => BackupError::Missing(key),
-            error => error.into(),
-        })?;
+        let results = join_all(reads).await;
+        for (key, result) in keys.iter().zip(results) {
+            match result {
+                Ok(_) => {}
+                Err(StoreError::NotFound(_)) => missing.push(key.clone()),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        if missing.len() >= ReadBack::KEYS_MAX {
+            break;
+        }
     }
-    Ok(())
+    Ok(missing)
 }
 
 async fn request_repair(backups: &Backups) -> Result<()> {
@@ -157,7 +181,8 @@ async fn add_manifests(backups: &Backups, scan: &mut Scan, all: &[PartitionId]) 
             match result {
                 Err(_) if is_seeded(Bug::SweepAfterReadError) => scan.forget_partition(*id),
                 result => {
-                    let manifest = result?.unwrap_or_else(|| Manifest::new(*id, ""));
+                    let stored = result.map_err(BackupError::of_manifest)?;
+                    let manifest = stored.unwrap_or_else(|| Manifest::new(*id, ""));
                     scan.add_manifest(backups.bucket.cluster_id(), &manifest);
                 }
             }

@@ -1,4 +1,3 @@
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,16 +6,22 @@ use barnabas_backup::{
     TopicList,
 };
 use barnabas_backup_store::BackupReader;
+use barnabas_metadata::Image;
+use barnabas_metadata::image::Provenance;
+use barnabas_metadata::record::{MetadataRecord, RegisterBrokerRecord};
 use barnabas_objects::{Bucket, Condition, MemoryStore, StoreError};
+use barnabas_tiered_storage::BucketError;
 use barnabas_tiering::{
     Committer, EpochStart, Manifest, ObjectId, PartitionId, RemoteSegment, format,
 };
 use barnabas_wire::Uuid;
 
-use crate::completion::gone_topics;
+use crate::completion::Losses;
 use crate::error::BackupError;
 use crate::older::OlderGenerations;
 use crate::partition::is_covered;
+use crate::retention::Policy;
+use crate::sample::Checker;
 use crate::service::Findings;
 use crate::uploader::count_failed_read;
 use crate::verifier;
@@ -61,6 +66,7 @@ async fn stored(generations: &[Vec<u8>]) -> (Bucket, BackupReader, Catalog) {
         store.put(&topics.key, list.into(), Condition::None).await.unwrap();
         let metadata = topics.clone();
         let summary = GenerationSummary { generation, topics, metadata, ..Default::default() };
+        catalog.start(0);
         catalog.complete(summary, Vec::new());
     }
     let reader = BackupReader::new(&store, "c");
@@ -76,10 +82,11 @@ async fn retains_topics_from_latest_readable_list() {
     }
     let intact = reader.topic_list(&catalog.generations[2].topics).await.unwrap();
     store.delete("3").await.unwrap();
-    let existing = BTreeSet::from([topic(1).id]);
+    let next = Generation { topics: vec![TopicBackup { partitions: Vec::new(), ..topic(1) }] };
     for (previous, expected) in [(intact, 3), (TopicList::default(), 2)] {
-        let (last, gone) = gone_topics(&reader, &catalog, &previous, &existing).await.unwrap();
-        assert_eq!((last.generation, gone), (expected, vec![topic(2)]));
+        let found = Losses::find(&reader, &catalog, &previous, &next).await.unwrap();
+        assert_eq!(found.last.generation, expected);
+        assert_eq!((found.gone, found.rewound), (vec![topic(2)], vec![topic(1)]));
     }
 }
 
@@ -87,8 +94,10 @@ async fn retains_topics_from_latest_readable_list() {
 async fn reports_older_damage_until_it_is_put_back_or_expires() {
     let (store, reader, mut catalog) = stored(&[vec![1, 2], vec![1], vec![1], vec![1]]).await;
     let (mut older, newest) = (OlderGenerations::default(), Generation { topics: vec![topic(1)] });
+    let findings = Findings::default();
     let mut check = async |catalog: &Catalog| {
-        let result = Box::pin(older.check(&reader, catalog, &newest, 7, &mut 0)).await;
+        let checker = Checker { reader: &reader, store: &store, findings: &findings, catalog };
+        let result = Box::pin(older.check(checker, &newest, 7, &mut 0)).await;
         match result {
             Ok(()) => None,
             Err(BackupError::OlderDamaged(generation, _)) => Some(generation),
@@ -120,8 +129,14 @@ fn skips_download_only_of_own_manifest_that_previous_generation_covers() {
 #[test]
 fn reports_every_thirtieth_failed_read_and_no_store_failure() {
     let (mut count, store) = (0, Err(BackupError::Store(StoreError::NotFound(String::new()))));
-    let cases =
-        [(Ok(None), false, 30), (Err(BackupError::NoBatch(0)), true, 30), (Ok(None), true, 300)];
+    let manifest =
+        BackupError::of_manifest(BucketError::Store(StoreError::NotFound(String::new())));
+    let cases = [
+        (Ok(None), false, 30),
+        (Err(BackupError::NoBatch(0)), true, 30),
+        (Err(manifest), true, 30),
+        (Ok(None), true, 300),
+    ];
     for (failure, has_end, limit) in cases {
         for attempt in 1..=limit {
             assert!(!count_failed_read(&mut count, &store, has_end));
@@ -133,14 +148,16 @@ fn reports_every_thirtieth_failed_read_and_no_store_failure() {
 
 #[tokio::test]
 async fn keeps_damage_that_is_recorded_during_read_back() {
-    let (_, reader, catalog) = stored(&[vec![]]).await;
+    let (store, reader, catalog) = stored(&[vec![]]).await;
     let (findings, newest, mut debt) = (Findings::default(), &catalog.generations[0], 0);
     // The check reads the clock after its last download.
     let now_ms = || {
         findings.update(&catalog, |state| state.record(&segment(0), false));
         0
     };
-    let check = verifier::check(&reader, &findings, &catalog, newest, &mut debt, now_ms);
+    let checker =
+        Checker { reader: &reader, store: &store, findings: &findings, catalog: &catalog };
+    let check = verifier::check(checker, newest, &mut debt, now_ms);
     assert!(matches!(Box::pin(check).await, Err(BackupError::Damaged(_))));
     let state = findings.get(&catalog);
     assert_eq!((state.damaged.len(), state.last_verified), (1, None));
@@ -152,5 +169,30 @@ async fn does_not_read_list_again_that_older_generation_shares() {
     catalog.generations[0].topics = catalog.newest().unwrap().topics.clone();
     store.delete("2").await.unwrap();
     let (mut older, newest) = (OlderGenerations::default(), Generation { topics: vec![topic(1)] });
-    Box::pin(older.check(&reader, &catalog, &newest, 0, &mut 0)).await.unwrap();
+    let findings = Findings::default();
+    let checker =
+        Checker { reader: &reader, store: &store, findings: &findings, catalog: &catalog };
+    Box::pin(older.check(checker, &newest, 0, &mut 0)).await.unwrap();
+}
+
+#[tokio::test]
+async fn expires_nothing_for_broker_with_unknown_retention_unless_it_was_gone_before() {
+    let image = |fenced: bool| {
+        let broker = |broker_id, fenced| {
+            MetadataRecord::from(RegisterBrokerRecord { broker_id, fenced, ..Default::default() })
+        };
+        Image::from_records(&[broker(1, false), broker(2, fenced)], Provenance::default()).unwrap()
+    };
+    let (_, _, catalog) = stored(&[vec![], vec![], vec![]]).await;
+    let file = [("barnabas.backup.generations".to_owned(), "1".to_owned())].into();
+    let mut policy = Policy::new(1, &file);
+    let mut kept = |mut catalog: Catalog, fenced| {
+        policy.expire(&mut catalog, &image(fenced), 0);
+        catalog.generations.len()
+    };
+    assert_eq!([true, false, true].map(|fenced| kept(catalog.clone(), fenced)), [1, 3, 3]);
+    let mut shared = catalog;
+    let other = Policy::new(2, &file);
+    assert!(other.share(&mut shared) && !other.share(&mut shared));
+    assert_eq!(kept(shared, false), 1);
 }

@@ -17,8 +17,9 @@ use futures::stream::FuturesUnordered;
 use crate::error::{BackupError, Result};
 use crate::packs::OpenPack;
 use crate::partition::PartitionUpload;
+use crate::retention::Policy;
 use crate::round::Round;
-use crate::service::{Backups, Task, millis};
+use crate::service::{Backups, Metadata, Task, millis};
 
 const CONCURRENT_PARTITIONS: usize = 8;
 /// The number of polls for which a partition waits for its open transactions.
@@ -37,6 +38,8 @@ type Done = Either<(Result<Option<PartitionBackup>>, PartitionUpload), Result<Ve
 struct Uploads {
     running: Running,
     previous: Generation,
+    /// Whether `previous` began before this broker started.
+    follows_restart: bool,
     /// The position of each topic in `previous`.
     positions: BTreeMap<Uuid, usize>,
     /// The log keys of the segments that are known to need a repair.
@@ -62,19 +65,24 @@ struct Outcome {
     failure: Option<BackupError>,
 }
 
-pub(crate) async fn run(backups: Arc<Backups>) {
+pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
     backups.bucket.claimed().await;
     let mut uploads = None;
+    let policy = Policy::new(backups.node_id, metadata.static_config().file());
     loop {
-        let result = Box::pin(step(&backups, &mut uploads)).await;
+        let result = Box::pin(step(&backups, &policy, &mut uploads)).await;
         let pause = backups.report(Task::Uploader, result).unwrap_or(backups.poll() * 5);
         tokio::time::sleep(pause.max(backups.poll())).await;
     }
 }
 
 /// Returns the time until the next step.
-async fn step(backups: &Backups, slot: &mut Option<Uploads>) -> Result<Duration> {
-    let (catalog, _) = backups.catalog().await?;
+async fn step(backups: &Backups, policy: &Policy, slot: &mut Option<Uploads>) -> Result<Duration> {
+    let (mut catalog, condition) = backups.catalog().await?;
+    // Without any entry, the coordinator is of an earlier release, and would drop this one.
+    if !catalog.retentions.is_empty() && policy.share(&mut catalog) {
+        backups.replace(catalog.clone(), condition).await?;
+    }
     let known = slot.take();
     let Some(running) = catalog.running else { return Ok(backups.idle(&catalog)) };
     let known = known.filter(|it| Running { phase: running.phase, ..it.running } == running);
@@ -124,6 +132,7 @@ impl Uploads {
         }
         Ok(Self {
             running,
+            follows_restart: catalog.newest().is_some_and(|it| it.started_ms < backups.started_ms),
             positions: previous.topics.iter().map(|topic| topic.id).zip(0..).collect(),
             previous,
             damaged: Arc::new(damaged),
@@ -188,6 +197,7 @@ impl Uploads {
             generation,
             repairs: repairs.then(|| Arc::clone(&self.damaged)),
             segments: self.segments.remove(&key).unwrap_or_else(|| previous.segments.clone()),
+            follows_restart: self.follows_restart || previous.stale_since_ms.is_some(),
             previous,
             tails: catalog.uses_v2.then(BTreeMap::new),
         }
@@ -237,7 +247,8 @@ impl Uploads {
     }
 }
 
-/// Counts `result` if the log caused a failure. Returns whether to report it as unreadable now.
+/// Counts `result` if the log or its manifest caused a failure. Returns whether to report the
+/// partition as unreadable now.
 /// Without `has_end`, the high watermark is below the leader's epoch, which prevents any read.
 pub(crate) fn count_failed_read(
     count: &mut u32,
@@ -246,7 +257,8 @@ pub(crate) fn count_failed_read(
 ) -> bool {
     *count += match result {
         Ok(None) if has_end => 1,
-        Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_)) => RETRIES_PER_FAILURE,
+        Ok(None) => RETRIES_PER_FAILURE,
+        Err(error) if error.is_unreadable_partition() => RETRIES_PER_FAILURE,
         _ => 0,
     };
     let is_unreadable = *count >= UNREADABLE_ATTEMPTS * RETRIES_PER_FAILURE;

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use barnabas_backup::status::LastVerified;
-use barnabas_backup::{Catalog, Generation, GenerationSummary, ReadBack};
-use barnabas_backup_store::BackupReader;
+use barnabas_backup::{Generation, GenerationSummary, ReadBack};
 use barnabas_runtime::machine;
+use barnabas_tiering::RemoteSegment;
 
-use crate::error::{BackupError, Result};
+use crate::error::{BackupError, Result, damaged_key};
 use crate::older::OlderGenerations;
-use crate::sample::{check_descriptions, find_damage};
-use crate::service::{Backups, Findings, Metadata, Task};
+use crate::sample::{Checker, find_damage, read_descriptions};
+use crate::service::{Backups, Metadata, Task};
 
 pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
     backups.bucket.claimed().await;
@@ -34,38 +34,60 @@ async fn step(backups: &Backups, older: &mut OlderGenerations, debt: &mut u64) -
     let (catalog, _) = backups.catalog().await?;
     let Some(newest) = catalog.newest() else { return Ok(()) };
     let now_ms = || backups.clock().wall_ms();
-    let content = check(&backups.reader, &backups.findings, &catalog, newest, debt, now_ms).await?;
+    let (reader, store, findings) = (&backups.reader, backups.bucket.reader(), &backups.findings);
+    let checker = Checker { reader, store, findings, catalog: &catalog };
+    let content = check(checker, newest, debt, now_ms).await?;
     let random = machine::random::<u32>() as usize;
-    older.check(&backups.reader, &catalog, &content, random, debt).await
+    older.check(checker, &content, random, debt).await
 }
 
-/// Damaged descriptions need no record: the next generation reads them before it reuses them.
+/// Damaged descriptions need no repair: the next generation reads them before it reuses them.
 pub(crate) async fn check(
-    reader: &BackupReader,
-    findings: &Findings,
-    catalog: &Catalog,
+    checker: Checker<'_>,
     summary: &GenerationSummary,
     debt: &mut u64,
     now_ms: impl FnOnce() -> i64,
 ) -> Result<Generation> {
-    check_descriptions(reader, summary).await?;
+    let Checker { reader, findings, catalog, .. } = checker;
+    let content = read_descriptions(reader, summary).await.inspect_err(|error| {
+        if let Some(key) = damaged_key(error).map(str::to_owned) {
+            findings.update(catalog, |it| it.record_generation(summary.generation, Some(key)));
+        }
+    })?;
     let random = machine::random::<u32>() as usize;
-    let content = reader.generation(summary).await?;
     let sample = findings.update(catalog, |state| state.sample(&content, random));
+    let mut suspect = None;
     for (segment, epoch) in sample {
         let damage = find_damage(reader, &segment, epoch, debt).await?;
-        if findings.update(catalog, |state| state.record(&segment, damage.is_none()))
-            && let Some(error) = damage
-        {
-            tracing::warn!(%error, "a backup object is damaged; requesting its repair");
+        let is_new = findings.update(catalog, |state| state.record(&segment, damage.is_none()));
+        let key = segment.log_key();
+        match damage {
+            Some(error) if is_new => {
+                tracing::warn!(%error, "a backup object is damaged; requesting its repair");
+            }
+            None if findings.update(catalog, |it| it.damaged.contains(&key)) => suspect = Some(key),
+            _ => {}
+        }
+    }
+    // An intact segment in a damaged pack may mean that a user has put the pack back.
+    if let Some(key) = suspect {
+        let segments = segments_in(&content, &key);
+        if checker.is_intact(&segments, debt).await? {
+            findings.update(catalog, |state| state.clear(&key));
         }
     }
     let verified = LastVerified { generation: summary.generation, verified_ms: now_ms() };
-    findings.update(catalog, |state| {
-        if let Some(key) = state.damaged.first() {
-            return Err(BackupError::Damaged(key.clone()));
-        }
-        state.last_verified = Some(verified);
-        Ok(content)
-    })
+    match findings.update(catalog, |state| state.conclude(&content, verified)) {
+        Some(key) => Err(BackupError::Damaged(key)),
+        None => Ok(content),
+    }
+}
+
+fn segments_in(content: &Generation, key: &str) -> Vec<(RemoteSegment, i32)> {
+    let mut found = Vec::new();
+    for (_, log) in content.logs() {
+        let segments = log.segments.iter().filter(|it| it.log_key() == key);
+        found.extend(segments.map(|it| (it.clone(), log.leader_epoch)));
+    }
+    found
 }

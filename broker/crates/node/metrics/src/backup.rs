@@ -15,6 +15,8 @@ pub struct BackupMetrics {
     pub stale_partitions: IntGauge,
     pub verified_age_seconds: IntGauge,
     pub damaged_objects: IntGauge,
+    pub bucket_damage: IntGauge,
+    pub rewound_topics: IntGauge,
     pub verify_errors: IntCounter,
     pub errors: IntCounter,
     pub uploaded_bytes: IntCounter,
@@ -46,7 +48,15 @@ impl BackupMetrics {
             ),
             damaged_objects: gauge(
                 "barnabas_backup_damaged_objects",
-                "Segments and packs of the newest backup that a read-back found damaged.",
+                "Segments and packs of the newest backup that are known to be damaged.",
+            ),
+            bucket_damage: gauge(
+                "barnabas_bucket_damaged_objects",
+                "Objects of any backup or tiered topic that are known to be missing or corrupt.",
+            ),
+            rewound_topics: gauge(
+                "barnabas_backup_rewound_topics",
+                "Topic backups that are kept because a log went backwards.",
             ),
             verify_errors: counter("barnabas_backup_verify_errors_total", "Failed read-backs."),
             errors: counter("barnabas_backup_errors_total", "Failed backup steps."),

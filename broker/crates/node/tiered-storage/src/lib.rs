@@ -23,7 +23,7 @@ mod tests;
 pub use bucket::ClusterBucket;
 pub use error::BucketError;
 pub use leader::leads;
-pub use local_log::{lineage, partition_id};
+pub use local_log::{has_rewritten, lineage, partition_id};
 pub use manifests::ManifestWriter;
 pub use repair::repair;
 pub use service::TieredStorage;

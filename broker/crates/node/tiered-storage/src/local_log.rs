@@ -45,6 +45,16 @@ pub(crate) fn end_after_record(replica: &Replica, end: i64) -> Result<Option<i64
     Ok(batch.map(|batch| batch.next_offset()))
 }
 
+/// Whether the local record at the end of `segment` is newer than all of the segment's. Leader
+/// epochs miss this if the cluster metadata went back with the log. Blocks on the disk.
+pub fn has_rewritten(log: &Log, segment: &RemoteSegment) -> bool {
+    let last = batch_from(log, segment.end_offset.saturating_sub(1), log.end_offset());
+    segment.log_bytes > 0
+        && last.ok().flatten().is_some_and(|batch| {
+            batch.base_offset < segment.end_offset && batch.max_timestamp > segment.max_timestamp_ms
+        })
+}
+
 /// The first batch that has offsets in `offset..upper`.
 fn batch_from(log: &Log, offset: i64, upper: i64) -> Result<Option<BatchHeader>, BucketError> {
     if offset >= upper {

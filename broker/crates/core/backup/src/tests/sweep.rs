@@ -171,3 +171,15 @@ fn finds_references_without_object() {
     bucket.backup.topics.push(topic(vec![segment(0..5)]));
     assert_eq!(bucket.sweep(0).unlisted, [segment(0..5).index_key()].into());
 }
+
+#[test]
+#[cfg_attr(debug_assertions, should_panic(expected = "is in use"))]
+fn never_deletes_manifest_that_scan_did_not_read() {
+    let mut orphans = Orphans::default();
+    for time_ms in [0, GRACE_MS] {
+        let mut scan = Scan::default();
+        scan.add_key(CLUSTER, PARTITION.manifest_key(CLUSTER));
+        scan.retain_topics(|_| true);
+        assert!(orphans.sweep(scan, &Catalog::default(), time_ms, GRACE_MS).delete.is_empty());
+    }
+}

@@ -106,10 +106,6 @@ fn backup(settings: &Settings) -> Result<BackupSettings, SettingsError> {
     Ok(BackupSettings {
         enabled: settings.boolean(BACKUP)?,
         interval: duration(settings, "barnabas.backup.interval.ms")?,
-        generations: settings.number("barnabas.backup.generations")?,
-        daily_generations: settings.number("barnabas.backup.daily.generations")?,
-        weekly_generations: settings.number("barnabas.backup.weekly.generations")?,
-        deleted_topic_retention: duration(settings, "barnabas.backup.deleted.topic.retention.ms")?,
         position_topics: settings.list("barnabas.backup.position.topics")?,
         key_file: text(settings, "barnabas.backup.key.file")?.map(PathBuf::from),
         secrets_dir: text(settings, "barnabas.backup.secrets.dir")?.map(PathBuf::from),

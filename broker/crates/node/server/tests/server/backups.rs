@@ -21,10 +21,6 @@ async fn pauses_while_kafka_broker_serves() {
     let settings = BackupSettings {
         enabled: true,
         interval: Duration::from_millis(200),
-        generations: 1,
-        daily_generations: 0,
-        weekly_generations: 0,
-        deleted_topic_retention: TIMEOUT,
         position_topics: Vec::new(),
         key_file: None,
         secrets_dir: None,

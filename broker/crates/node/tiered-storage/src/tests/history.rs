@@ -4,11 +4,12 @@ use barnabas_metadata::restore::RestorePhase;
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader};
 use barnabas_records::BatchOptions;
+use barnabas_tiering::RemoteSegment;
 
 use super::broker::{Broker, KEY, RESTORED_EPOCH, simulate};
 use super::store::Fault;
 use super::{tiered, wait};
-use crate::{partition_id, repair};
+use crate::{has_rewritten, partition_id, repair};
 
 #[test]
 fn empty_leader_rejects_clients_until_it_has_read_manifest() {
@@ -226,5 +227,21 @@ fn keeps_segment_whose_epoch_was_compacted_away_locally() {
         wait(2).await;
         assert_eq!(new.manifest().await.segments(), uploaded);
         assert_eq!(new.replica().log.uploaded_offset(), Some(1));
+    });
+}
+
+#[test]
+fn only_newer_local_record_shows_that_segment_was_rewritten() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let manifest = broker.bucket.manifest(partition_id(KEY), None).await.unwrap().unwrap();
+        let end = broker.try_produce(BatchOptions::default()).unwrap() + 1;
+        let is_rewritten = |end_offset, max_timestamp_ms| {
+            let first = manifest.segments()[0].clone();
+            let segment = RemoteSegment { end_offset, max_timestamp_ms, ..first };
+            has_rewritten(&broker.replica().log, &segment)
+        };
+        assert!(is_rewritten(end, i64::MIN) && !is_rewritten(end, i64::MAX));
+        assert!(!is_rewritten(1, i64::MIN) && !is_rewritten(end + 1, i64::MIN));
     });
 }

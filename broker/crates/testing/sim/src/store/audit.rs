@@ -314,6 +314,7 @@ impl AuditedBucket {
             keys.extend(content.segments().flat_map(keys_of));
             if let Some(summary) = ended.take_if(|it| it.topics == *list).cloned() {
                 let recovery_point = std::mem::take(&mut self.recovery_point);
+                self.check_rewound(&catalog, &content);
                 self.add_generation(Backup { summary, content, recovery_point });
             }
         }
@@ -334,6 +335,29 @@ impl AuditedBucket {
             self.partial = Some(backup);
         } else {
             (self.latest, self.partial) = (Some(backup), None);
+        }
+    }
+
+    /// Checks that a topic is kept as rewound only if `next` lacks one of its last batches.
+    fn check_rewound(&self, catalog: &Catalog, next: &Generation) {
+        let Some(previous) = self.newest_backup() else { return };
+        let identity = |it: &RecordBatch| {
+            (it.header.base_offset, it.header.partition_leader_epoch, it.header.max_timestamp)
+        };
+        let continues = |old: &PartitionBackup, new: &PartitionBackup| {
+            let last = self.batches(old).last().map(identity);
+            last.is_none_or(|last| self.batches(new).iter().any(|it| identity(it) == last))
+                && new.end_offset >= old.end_offset
+        };
+        let number = previous.summary.generation;
+        for entry in catalog.rewound_topics().filter(|it| it.generation == number) {
+            let topics = previous.content.topic(entry.id).zip(next.topic(entry.id));
+            let Some((old, new)) = topics else { continue };
+            let mut logs = old.partitions.iter();
+            if logs.all(|log| new.partition(log.partition).is_some_and(|it| continues(log, it))) {
+                let text = format!("{} is kept as rewound, but has lost no record", entry.name);
+                self.history.violation(ViolationKind::Orphan, text);
+            }
         }
     }
 

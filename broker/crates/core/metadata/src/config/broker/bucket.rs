@@ -14,15 +14,17 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Number of days whose first backup is also kept. Not a config of Apache Kafka.",
     )
     .between(0, 366)
+    .cluster_wide()
     .internal(),
     def(
         "barnabas.backup.deleted.topic.retention.ms",
         ConfigType::Long,
         "604800000",
-        "Time for which a deleted topic can be restored from the bucket, in ms. Not a config of \
-         Apache Kafka.",
+        "Time for which a deleted topic, or one whose log went backwards, can be restored from the \
+         bucket, in ms. Not a config of Apache Kafka.",
     )
     .between(0, CENTURY_MS)
+    .cluster_wide()
     .internal(),
     def(
         "barnabas.backup.enable",
@@ -40,6 +42,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
          Apache Kafka.",
     )
     .between(1, 1000)
+    .cluster_wide()
     .internal(),
     def(
         "barnabas.backup.interval.ms",
@@ -78,6 +81,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Number of weeks whose first backup is also kept. Not a config of Apache Kafka.",
     )
     .between(0, 520)
+    .cluster_wide()
     .internal(),
     null(
         "barnabas.bucket.account",
@@ -201,7 +205,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         ConfigType::List,
         "",
         "Names or ids of the topics that are restored although they were deleted before the \
-         backup, or `*` for all. Not a config of Apache Kafka.",
+         backup, or `*` for all. A name that several topics have had is rejected. Not a config of \
+         Apache Kafka.",
     )
     .internal(),
     null(
@@ -239,8 +244,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.restore.lost.objects",
         ConfigType::List,
         "",
-        "Keys of missing or corrupt `.log` objects in the restore source whose records are given \
-         up. Not a config of Apache Kafka.",
+        "Keys of missing or corrupt `.log` and `.pack` objects whose records a restore gives up. \
+         Not a config of Apache Kafka.",
     )
     .internal(),
     def(
