@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use crate::cluster::{
-    ActionType, BalancingMode, Extensions, KafkaCluster, KafkaClusterSpec, Listener, NodePool,
-    PLAINTEXT_NODES, PlannedAction, Role, ZONE,
+    ActionType, Backup, BalancingMode, Extensions, KafkaCluster, KafkaClusterSpec, Listener,
+    NodePool, PLAINTEXT_NODES, PlannedAction, Role, ZONE,
 };
 use crate::config::defaults::{MIN_ISR, OFFSETS_REPLICAS, with_defaults};
-use crate::config::dynamic::{NAMES, effective_value, is_dynamic};
+use crate::config::dynamic::{
+    BACKUP_RETENTION, NAMES, effective_value, has_dynamic_retention, is_dynamic,
+};
 
 /// Returns the actions that follow if `new` replaces `old`, or is created.
 #[must_use]
@@ -73,8 +75,13 @@ fn reconfiguration(
     new: &KafkaClusterSpec,
     restarts_all: bool,
 ) -> Option<PlannedAction> {
-    let [before, after] = [old, new].map(configs);
-    let changed: Vec<&str> = (NAMES.iter().copied())
+    let [before, after] = [old, new].map(|spec| {
+        let backup = spec.tiered_storage.iter().filter_map(|it| it.backup.as_ref());
+        let mut all = configs(spec);
+        all.extend(backup.flat_map(Backup::retention_configs));
+        all
+    });
+    let changed: Vec<&str> = (BACKUP_RETENTION.iter().chain(NAMES.iter()).copied())
         .filter(|name| before.get(*name) != after.get(*name))
         .filter(|name| effective_value(name, &before) != effective_value(name, &after))
         // A restart delivers all other values.
@@ -115,6 +122,9 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
     let is_plaintext = plaintext.is_some_and(|it| it == "true") && !needs_tls;
     let extensions = spec.extensions.or_else(|| cluster.status.as_ref()?.extensions);
     let runs_links = extensions == Some(Extensions::Enabled) && pool.roles.contains(&Role::Broker);
+    let is_live = has_dynamic_retention(spec.image.as_deref());
+    let storage = (spec.tiered_storage.as_ref())
+        .map(|it| if is_live { it.without_retention() } else { it.clone() });
     let fields = [
         ("image", json!(spec.image)),
         ("imagePullPolicy", spec.image_pull_policy.map_or(json!("IfNotPresent"), |it| json!(it))),
@@ -124,7 +134,7 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("resources", json!(pool.effective_resources())),
         ("template", json!(template)),
         ("the pool's config", json!(pool.config)),
-        ("tieredStorage", json!(spec.tiered_storage)),
+        ("tieredStorage", json!(storage)),
         ("restoreFrom", json!(spec.restore_source())),
         ("inter-node TLS", json!(is_plaintext)),
         ("extensions", json!(runs_links)),

@@ -16,6 +16,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::pool::disk_size;
+use crate::config::dynamic::BACKUP_RETENTION;
 
 /// Configures the bucket for tiered topics and backups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -155,4 +156,37 @@ pub struct RestoreFrom {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(min = 1, max = 512)))]
     pub keep_users: Vec<String>,
+}
+
+impl TieredStorage {
+    /// The settings other than the retention of backups.
+    #[must_use]
+    pub fn without_retention(&self) -> Self {
+        let backup = Backup {
+            generations: None,
+            daily_generations: None,
+            weekly_generations: None,
+            deleted_topic_retention_hours: None,
+            ..self.backup.clone().unwrap_or_default()
+        };
+        Self { backup: Some(backup), ..self.clone() }
+    }
+}
+
+impl Backup {
+    /// The broker configs that the retention fields set.
+    #[must_use]
+    pub fn retention_configs(&self) -> BTreeMap<String, String> {
+        // 0 is the default of the configs that 0.3.0 rejects.
+        let count = |count: Option<i32>| count.filter(|it| *it > 0).map(i64::from);
+        let [daily, deleted, recent, weekly] = BACKUP_RETENTION;
+        let values = [
+            (daily, count(self.daily_generations)),
+            (deleted, self.deleted_topic_retention_hours.map(|it| i64::from(it) * 3_600_000)),
+            (recent, count(self.generations)),
+            (weekly, count(self.weekly_generations)),
+        ];
+        let set = values.into_iter();
+        set.filter_map(|(name, value)| Some((name.to_owned(), value?.to_string()))).collect()
+    }
 }

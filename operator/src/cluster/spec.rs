@@ -144,6 +144,8 @@ pub(crate) struct Spec {
     pub assigned_users: bool,
     /// Annotations of the nodes' ServiceAccount.
     pub account_annotations: BTreeMap<String, String>,
+    /// Set by the admission, if the cluster has a bucket.
+    pub backup_retention: Option<Box<bucket::BackupRetention>>,
     /// Name of the Secret with the user-provided parent CA.
     pub parent_ca_secret: Option<String>,
     /// Quotas for users without their own.
@@ -452,6 +454,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         architecture: defaults.architecture.clone(),
         assigned_users: defaults.assigned_users,
         account_annotations: account_annotations.collect(),
+        backup_retention: None,
         parent_ca_secret: spec.ca_secret().map(str::to_owned),
         default_quotas: spec.default_user_quotas.clone(),
         replication_throttle: spec.replication_throttle,

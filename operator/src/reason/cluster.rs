@@ -202,6 +202,10 @@ reasons! {
             "Restored records of the named topics are past their retention, and get deleted.",
             "If you need them, restore into a new cluster with a [longer \
              retention](../data/backups.md).";
+        LogsRewound:
+            "The named topics have lost records, which only an earlier backup still has.",
+            "[Restore them](../data/backups.md#after-a-log-went-backwards) before that backup \
+             expires.";
         UnknownTopics:
             "The bucket has objects of topics that the cluster does not know.",
             "[Restore or purge them](../data/backups.md).";

@@ -130,7 +130,8 @@ async fn query(
         partitions.iter().filter(needs_min_isr).map(|p| &*p.topic).collect();
     let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();
     let min_isr = admin.min_isr(&topics).await?;
-    let defaults = admin.defaults(&[defaults::MANAGED, &dynamic::NAMES].concat()).await?;
+    let names = [defaults::MANAGED, &dynamic::NAMES, &dynamic::BACKUP_RETENTION].concat();
+    let defaults = admin.defaults(&names).await?;
     let levels = match quorum.leader {
         Some(_) => admin.feature_levels(spec.extensions).await.unwrap_or_default(),
         None => None,

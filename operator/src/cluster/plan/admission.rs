@@ -137,7 +137,8 @@ struct Admission<'a> {
 impl Admission<'_> {
     /// Each stage sees what the ones before it have let through.
     fn run(&mut self, requested: &Spec) -> Result<Admitted, PendingCheck> {
-        let spec = self.validate(requested);
+        let spec =
+            bucket::keep_retention(self.validate(requested), self.history, &self.state.observed);
         if self.holds.blocks() == Blocks::Edits {
             let admitted = Admitted::of(self.resource, previous::settings(&spec, self.history));
             let has_nodes = self.state.observed.has_any_nodes(&admitted);

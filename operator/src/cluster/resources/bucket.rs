@@ -104,25 +104,17 @@ pub(super) fn configs(
     }
     let cache_bytes = settings.storage.cache_size.as_ref().and_then(quantity::bytes);
     set("barnabas.bucket.cache.bytes", cache_bytes.map(|it| it.to_string()));
-    let ms = |count: Option<i32>, unit: i64| count.map(|it| (i64::from(it) * unit).to_string());
     if let Some(backup) = settings.backup() {
         set("barnabas.backup.enable", enabled());
-        set("barnabas.backup.interval.ms", ms(backup.interval_seconds, 1000));
-    }
-    if let Some(backup) = settings.retention() {
-        // 0 is the default of the configs that 0.3.0 rejects.
-        let text = |count: Option<i32>| count.filter(|it| *it > 0).map(|it| it.to_string());
-        set("barnabas.backup.generations", text(backup.generations));
-        set("barnabas.backup.daily.generations", text(backup.daily_generations));
-        set("barnabas.backup.weekly.generations", text(backup.weekly_generations));
-        let hours = backup.deleted_topic_retention_hours;
-        set("barnabas.backup.deleted.topic.retention.ms", ms(hours, 3_600_000));
+        let interval_ms = backup.interval_seconds.map(|it| i64::from(it) * 1000);
+        set("barnabas.backup.interval.ms", interval_ms.map(|it| it.to_string()));
     }
     if let Some(source) = &settings.source {
         set("barnabas.restore.generation", source.generation.map(|it| it.to_string()));
         set("barnabas.restore.brokers", Some(settings.restore_brokers.to_string()));
         set(HOLD_LISTENERS, enabled());
     }
+    all.extend(settings.retention());
     all
 }
 

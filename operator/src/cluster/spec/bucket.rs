@@ -19,6 +19,14 @@ pub(crate) struct BucketSettings {
     pub retains_while_disabled: bool,
 }
 
+/// The requested retention of backups, which the config files may lack.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct BackupRetention {
+    pub configs: BTreeMap<String, String>,
+    /// Whether all nodes are known to accept the configs without a restart.
+    pub is_dynamic: bool,
+}
+
 impl BucketSettings {
     pub(super) fn of(spec: &KafkaClusterSpec) -> Option<Box<Self>> {
         let (storage, source) = (spec.tiered_storage.clone()?, spec.restore_source());
@@ -44,12 +52,11 @@ impl BucketSettings {
         Some(self.storage.backup.clone().unwrap_or_default()).filter(|it| it.enabled != Some(false))
     }
 
-    /// The backup settings whose retention the nodes get.
-    pub(crate) fn retention(&self) -> Option<&Backup> {
-        self.storage
-            .backup
-            .as_ref()
-            .filter(|it| it.enabled != Some(false) || self.retains_while_disabled)
+    /// The retention configs in the nodes' config file.
+    pub(crate) fn retention(&self) -> BTreeMap<String, String> {
+        let backup = self.storage.backup.as_ref();
+        let backup = backup.filter(|it| it.enabled != Some(false) || self.retains_while_disabled);
+        backup.map(Backup::retention_configs).unwrap_or_default()
     }
 
     /// Each store's part of its config names, its URL and its access settings.

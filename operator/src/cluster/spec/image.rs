@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::PodTemplate;
+use barnabas_crds::config::dynamic::tag_version;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Container, PodSpec};
 use kube::ResourceExt;
@@ -31,11 +32,7 @@ pub(crate) fn from_pod_spec(pod: &PodSpec) -> Option<&String> {
 /// Whether the image tag starts with a version that supports TLS.
 #[must_use]
 pub(crate) fn tag_supports_tls(image: &str) -> bool {
-    let (name, _) = image.split_once('@').unwrap_or((image, ""));
-    let tag = name.rsplit_once(':').map_or("", |(_, tag)| tag);
-    let version = tag.split(['-', '+']).next().unwrap_or_default().split('.');
-    let version: Option<Vec<u32>> = version.map(|number| number.parse().ok()).collect();
-    version.is_some_and(|version| version.len() == 3 && version >= FIRST_WITH_TLS.to_vec())
+    tag_version(image) >= Some(FIRST_WITH_TLS)
 }
 
 /// Returns the default images recorded on a StatefulSet.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use barnabas_crds::KafkaUser;
 use barnabas_crds::cluster::RestorePhase;
 use barnabas_crds::config::defaults::MIN_ISR;
-use barnabas_crds::config::dynamic::is_dynamic;
+use barnabas_crds::config::dynamic::{BACKUP_RETENTION, is_dynamic};
 use barnabas_wire::ErrorCode;
 use kube::ResourceExt;
 use kube::runtime::events::EventType;
@@ -100,11 +100,12 @@ impl UserReconciler {
     }
 }
 
-/// Opens the listeners, and deletes the restored dynamic configs that would shadow `spec.config`.
+/// Opens the listeners, and deletes the restored dynamic configs that would shadow the spec.
 fn release(cluster: &ClusterView) -> ConfigChange {
     let shadowed =
         cluster.config_names().iter().filter(|name| is_dynamic(name) && *name != MIN_ISR);
     let mut change: ConfigChange = shadowed.map(|name| (name.clone(), None)).collect();
+    change.extend(BACKUP_RETENTION.map(|name| (name.to_owned(), None)));
     change.insert(HOLD_LISTENERS.to_owned(), Some(false.to_string()));
     change
 }

@@ -2,13 +2,37 @@
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::RestorePhase;
+use barnabas_crds::config::dynamic::has_dynamic_retention;
 
 use crate::cluster::history::History;
-use crate::cluster::spec::Spec;
+use crate::cluster::plan::config_files::is_same_image;
+use crate::cluster::spec::bucket::BackupRetention;
+use crate::cluster::spec::{Spec, image};
+use crate::cluster::state::observed::Observed;
 
 pub(crate) fn phase(cluster: &KafkaCluster) -> RestorePhase {
     let restore = cluster.status.as_ref().and_then(|status| status.restore.as_ref());
     restore.map(|restore| restore.phase).unwrap_or_default()
+}
+
+/// Keeps an edit of only the backups' retention out of the pods, if dynamic configs can deliver it.
+/// The config files catch up when other bucket settings or the image change.
+pub(super) fn keep_retention(mut spec: Spec, history: &History, observed: &Observed) -> Spec {
+    let Some((new, old)) = spec.bucket.as_deref().zip(history.checked_bucket(&spec)) else {
+        return spec;
+    };
+    let pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
+    let is_dynamic = has_dynamic_retention(spec.image_given.then_some(spec.image.as_str()))
+        && pods.filter_map(image::from_pod_spec).all(|it| is_same_image(it, &spec.image));
+    let is_kept = is_dynamic
+        && new.source == old.source
+        && new.storage.without_retention() == old.storage.without_retention();
+    let configs = new.retention();
+    spec.backup_retention = Some(Box::new(BackupRetention { configs, is_dynamic }));
+    if let Some(bucket) = spec.bucket.as_mut().filter(|_| is_kept) {
+        bucket.storage.clone_from(&old.storage);
+    }
+    spec
 }
 
 /// Returns `spec` with the bucket settings that the nodes get.

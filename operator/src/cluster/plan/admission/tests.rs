@@ -1,3 +1,6 @@
+use barnabas_crds::cluster::ActionType::{Reconfigure, Restart};
+use barnabas_crds::preview::predict;
+
 use super::checks::CertificateResult;
 use super::image::{ImageFeature, UnverifiedImage};
 use super::*;
@@ -146,5 +149,31 @@ fn only_new_cluster_waits_for_bucket_check() {
     for (state, blocks) in [(ClusterState::default(), Blocks::Nodes), (running, Blocks::Nothing)] {
         let (admitted, holds) = admit_edit(&state, &checks, with_bucket).unwrap();
         assert_eq!((holds.blocks(), admitted.bucket.is_some()), (blocks, false));
+    }
+}
+
+#[test]
+fn retention_of_backups_restarts_only_images_that_may_need_it() {
+    for (image, is_dynamic) in
+        [(None, true), (Some("b:0.5.0"), true), (Some("b:0.4.0"), false), (Some("b"), false)]
+    {
+        let edit = |raw: &mut KafkaCluster, weeks| {
+            with_bucket(raw);
+            (raw.spec.node_pools[0].replicas, raw.spec.image) = (3, image.map(str::to_owned));
+            let storage = raw.spec.tiered_storage.as_mut().unwrap();
+            storage.backup.as_mut().unwrap().weekly_generations = Some(weeks);
+        };
+        let old = cluster(|raw| edit(raw, 4));
+        let state = ClusterState { observed: before_roll(&old, &old), ..ClusterState::default() };
+        let (admitted, _) = admit_edit(&state, &passed(), |raw| edit(raw, 52)).unwrap();
+        assert_eq!(admitted.bucket == old.bucket, is_dynamic, "{image:?}");
+        let retention = admitted.backup_retention.as_ref().unwrap();
+        assert!(retention.is_dynamic == is_dynamic && retention.configs.values().eq(["52"]));
+
+        let [mut before, mut after] = [resource(), resource()];
+        edit(&mut before, 4);
+        edit(&mut after, 52);
+        let predicted = predict(Some(&before), &after).into_iter().map(|it| it.type_);
+        assert!(predicted.eq([if is_dynamic { Reconfigure } else { Restart }]), "{image:?}");
     }
 }

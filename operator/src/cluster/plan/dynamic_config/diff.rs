@@ -3,7 +3,7 @@
 //! The operator keeps a cluster-wide value only while some config file differs from the spec. If
 //! the spec no longer has the config, that value is the default.
 
-use barnabas_crds::config::dynamic::{NAMES, effective_value};
+use barnabas_crds::config::dynamic::{BACKUP_RETENTION, NAMES, effective_value};
 
 use crate::cluster::plan::config_files;
 use crate::cluster::spec::rollout::RolloutGate;
@@ -46,9 +46,9 @@ impl ConfigDiff {
         let templates = config_files::in_templates(target, &state.observed);
         let pods = config_files::in_pods(&state.observed);
         let mut diff = Self::default();
-        for &name in NAMES.iter().filter(|name| **name != MIN_ISR) {
-            let Some(desired) = effective_value(name, &target.config) else { continue };
-            let (specified, entry) = (target.config.get(name), ledger.cluster.get(name));
+        for (name, requested) in managed(target, ledger) {
+            let Some(desired) = effective_value(name, requested) else { continue };
+            let (specified, entry) = (requested.get(name), ledger.cluster.get(name));
             let recorded = entry.and_then(LedgerEntry::value);
             let current = state.live.as_ref().map_or(recorded, |live| live.defaults.get(name));
 
@@ -81,4 +81,16 @@ impl ConfigDiff {
         }
         diff
     }
+}
+
+/// The names to compare, each with the configs that have its requested value.
+fn managed<'a>(target: &'a Target, ledger: &ConfigLedger) -> Vec<(&'static str, &'a Configs)> {
+    let names = NAMES.iter().filter(|name| **name != MIN_ISR);
+    let mut all: Vec<_> = names.map(|name| (*name, &target.config)).collect();
+    if let Some(retention) = &target.backup_retention {
+        let names = BACKUP_RETENTION.into_iter();
+        let names = names.filter(|name| retention.is_dynamic || ledger.cluster.contains_key(*name));
+        all.extend(names.map(|name| (name, &retention.configs)));
+    }
+    all
 }

@@ -5,10 +5,11 @@ use k8s_openapi::api::core::v1::PodTemplateSpec;
 use serde_json::json;
 
 use super::*;
-use crate::cluster::fixtures::{running, three_node_cluster};
+use crate::cluster::fixtures::{running, spec, three_node_cluster, with_bucket};
 use crate::cluster::plan::config_files;
 use crate::cluster::plan::roll::tests::healthy;
 use crate::cluster::resources::pod::template;
+use crate::cluster::spec::bucket::BackupRetention;
 use crate::cluster::spec::rollout::RolloutGate::{Canary, Closed, Open, Rollback};
 use crate::cluster::state::config_ledger::RejectedConfigs;
 use crate::cluster::target::Target;
@@ -165,6 +166,29 @@ fn updates_canary_first_without_restart() {
     model.edit(&[(MS, "1")]);
     assert_eq!(model.settle(Canary(0)), ["1", "2", "2"]);
     assert_eq!(model.settle(Open), ["1"; 3]);
+    model.assert_nothing_left();
+}
+
+#[test]
+fn sets_retention_of_backups_until_all_files_have_it() {
+    const WEEKLY: &str = "barnabas.backup.weekly.generations";
+    let mut model = Model::new(&[]);
+    let configs = Configs::from([(WEEKLY.to_owned(), "52".to_owned())]);
+    for (is_dynamic, expected) in [(false, "0"), (true, "52"), (false, "52")] {
+        let retention = BackupRetention { configs: configs.clone(), is_dynamic };
+        model.target.backup_retention = Some(Box::new(retention));
+        model.settle(Open);
+        assert_eq!(model.values(WEEKLY), [expected; 3]);
+    }
+    let mut bucket = spec(with_bucket).settings.bucket.unwrap();
+    bucket.storage.backup.as_mut().unwrap().weekly_generations = Some(52);
+    model.target.bucket = Some(bucket);
+    model.edit(&[]);
+    for id in 0..3 {
+        model.restart(&[id]);
+        model.settle(Open);
+        assert_eq!(model.values(WEEKLY), ["52"; 3]);
+    }
     model.assert_nothing_left();
 }
 

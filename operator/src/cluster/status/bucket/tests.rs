@@ -86,6 +86,13 @@ fn reports_partial_backup_until_later_one_is_complete() {
 }
 
 #[test]
+fn warns_of_rewound_logs() {
+    let nodes = [json!({"backup": {"rewindWarning": "orders"}})];
+    let (status, _) = reconcile(&mut edited(with_bucket), 0, &nodes);
+    assert_eq!(status["conditions"][0]["reason"], "LogsRewound");
+}
+
+#[test]
 fn keeps_latest_verification() {
     let mut raw = edited(with_bucket);
     let node = |ms: i64| json!({"backup": {"lastVerified": {"generation": 7, "verifiedMs": ms}}});

@@ -36,6 +36,7 @@ pub(super) fn all(
     let can_back_up = phase.is_none_or(|phase| phase >= RestorePhase::Independent);
     let omissions = phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone()));
     let expiring = first(nodes, |node| node.restore.as_ref()?.retention_warning.clone());
+    let rewound = nodes.iter().find_map(|node| node.backup.as_ref()?.rewind_warning.clone());
     let causes = [
         (Reason::PrefixInUse, bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
         (Reason::UploadsStalled, stalled_uploads(nodes)),
@@ -54,6 +55,7 @@ pub(super) fn all(
         (Reason::BackupPartial, settings.backup().and_then(|_| partial_backup(status))),
         (omission_reason(nodes), omissions),
         (Reason::RestoredRecordsExpire, phase.and(expiring)),
+        (Reason::LogsRewound, rewound.filter(|_| settings.backup().is_some())),
         (Reason::UnknownTopics, first(nodes, unknown_topics)),
     ];
     let warning = |(reason, message): (_, Option<String>)| {
