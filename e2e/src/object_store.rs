@@ -18,6 +18,7 @@ use base64::engine::general_purpose::STANDARD;
 use tempfile::TempDir;
 
 const MINIO_VERSION: &str = "2025.01.20.14.49.07";
+const RCLONE_VERSION: &str = "1.73.3";
 const KMS_KEY_ID: &str = "test-key";
 const AZURE_ACCOUNT: &str = "test";
 /// MinIO's KMS key, and Azurite's account key.
@@ -26,6 +27,8 @@ const DEFAULT_RETENTION: &str = "<ObjectLockConfiguration>\
     <ObjectLockEnabled>Enabled</ObjectLockEnabled>\
     <Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>\
     </ObjectLockConfiguration>";
+const VERSIONING: &str =
+    "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -87,6 +90,28 @@ impl Store {
         let is_azure = self.kind == StoreKind::Azurite;
         let name = if is_azure { "AZURE_STORAGE_ACCOUNT_KEY" } else { "AWS_SECRET_ACCESS_KEY" };
         self.dir.path().join("credentials").join(name)
+    }
+
+    /// Makes the S3 bucket keep the versions of the objects that are written from now on.
+    pub(crate) fn enable_versioning(&self) -> Result<()> {
+        let mut put = signing_curl();
+        put.args(["-X", "PUT", "-H", "Content-Type: application/xml", "--data-binary", VERSIONING]);
+        process::output(put.arg(format!("{}/{BUCKET}?versioning=", self.endpoint))).map(drop)
+    }
+
+    /// Installs rclone on a cache miss. Its only remote, `store`, is this MinIO.
+    pub(crate) fn rclone(&self) -> Result<Command> {
+        let config = self.dir.path().join("rclone.conf");
+        let remote = format!(
+            "[store]\ntype = s3\nprovider = Minio\nendpoint = {}\naccess_key_id = {ACCESS_KEY}\n\
+             secret_access_key = {SECRET_KEY}\n",
+            self.endpoint
+        );
+        fs::write(&config, remote)?;
+        let program = go_tool::conda_binaries("rclone", RCLONE_VERSION)?.join("rclone");
+        let mut rclone = Command::new("env");
+        rclone.arg("-i").arg(program).arg("--config").arg(config);
+        Ok(rclone)
     }
 
     /// The response headers for an S3 object, in lowercase.

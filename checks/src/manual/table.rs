@@ -8,7 +8,7 @@ use self::DocTest::{
 /// A test that runs documentation examples.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DocTest {
-    /// The stage `cli`.
+    /// The stage `cli`, or `minio` for what needs a versioned bucket.
     Commands,
     /// The `configuration` test of the stage `tools`.
     Configuration,
@@ -323,7 +323,10 @@ const REFERENCE: Section = &[
     ("docs/reference/conditions.md", &[("get kafkacluster events", RunBy(Kubernetes))]),
     (
         "docs/reference/object-stores.md",
-        &[("check-bucket", Skipped("the broker's tests run it with their own bucket"))],
+        &[
+            ("check-bucket", Skipped("the broker's tests run it with their own bucket")),
+            ("rclone copy", RunBy(Commands)),
+        ],
     ),
     ("docs/reference/rbac.md", &[("create rolebinding", RunBy(Kubernetes))]),
     (

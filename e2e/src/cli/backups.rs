@@ -9,7 +9,8 @@ use barnabas_objects::{Bucket, Condition, StoreSettings};
 use barnabas_testkit::clients::security::AUTHORIZER;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::ChildGuard;
+use barnabas_testkit::process::{self, ChildGuard};
+use barnabas_testkit::seaweedfs::BUCKET;
 use barnabas_testkit::{ensure, ports};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -61,6 +62,46 @@ pub(crate) fn check(program: &Path, broker: &Path, store: Option<&Store>) -> Res
     ]);
     release(&Dev::start(program, broker, store, dir, "restored", &restore)?, dir)?;
     find_damage(&source, last)
+}
+
+/// Follows the guide for a versioned bucket whose objects were overwritten and deleted.
+pub(crate) fn recover_versions(program: &Path, broker: &Path, store: &Store) -> Result<()> {
+    let dir = TempDir::with_prefix("barnabas-versions-")?;
+    let dir = dir.path();
+    fs::write(dir.join(KEY_FILE), KEY)?;
+    store.enable_versioning()?;
+    let mut source = Dev::start(program, broker, Some(store), dir, "versioned", &[])?;
+    source.cli.run("topic create orders --partitions 1")?;
+    source.cli.run_with_input("produce orders", ALL_RECORDS)?;
+    source.await_backup("orders", 4)?;
+    let time = process::output(Command::new("date").args(["-u", "+%Y-%m-%dT%H:%M:%S.%NZ"]))?;
+    source.cli.run_with_input("produce orders", "five\n")?;
+    source.await_backup("orders", 5)?;
+    source.process = None;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let bucket = Bucket::open(&CloudStores, &source.bucket)?;
+    for object in runtime.block_on(bucket.list(""))? {
+        runtime.block_on(bucket.put(&object.key, "garbage".into(), Condition::None))?;
+        runtime.block_on(bucket.delete(&object.key))?;
+    }
+    expect_failure(&source.cli, &format!("backup list {}", source.url()), 3, "check the URL")?;
+
+    let copy = store.settings("recovered")?;
+    let access = "s3://kafka/recovered --region eu-west-1 --credentials-dir ./s3";
+    let substitutions = vec![
+        ("2026-03-14T09:00:00Z", time.trim().to_owned()),
+        (access, object_store::cli_arguments(&copy)),
+        (":kafka/prod", format!(":{BUCKET}/versioned")),
+        (":kafka/recovered", format!(":{BUCKET}/recovered")),
+    ];
+    let shell = source.shell(dir, substitutions)?;
+    shell.install("rclone", &store.rclone()?)?;
+    Page::section("docs/reference/object-stores.md", "Recover deleted objects", DocTest::Commands)?
+        .run_last(&shell, "rclone copy")?;
+    let restore = object_store::restore_properties(&copy);
+    let restored = Dev::start(program, broker, Some(store), dir, "from-versions", &restore)?;
+    restored.await_backup("orders", 4)?;
+    expect_records(&restored.cli, "orders", ALL_RECORDS)
 }
 
 fn list_and_verify(dev: &Dev<'_>, dir: &Path, generation: u64) -> Result<()> {

@@ -36,6 +36,9 @@ pub fn run(kind: StoreKind, cli: &Path, broker: &Path) -> Result<Tally> {
     if kind == StoreKind::LockedMinio {
         tally.check("objects are locked and encrypted", || protection(&store));
     }
+    if kind == StoreKind::Minio {
+        tally.check("recovery from versions", || backups::recover_versions(cli, broker, &store));
+    }
     tally.check("wrong key", || {
         std::fs::write(store.secret_key_file(), "wrongkey")?;
         let result = runtime.block_on(probe(&open()?, 2));
