@@ -10,7 +10,8 @@ use crate::{Controller, ControllerResult, Request, Response};
 impl Controller {
     /// Returns the first records of a newly active controller: the bootstrap records if the log has
     /// none, or else the partition changes that the previous controller left unfinished. Also
-    /// stores the format version if the log lacks it, before new registrations hide its origin.
+    /// stores the format version if the log lacks it, before new registrations hide its origin,
+    /// and the end time of a restore. Call [`Self::set_wall_ms`] first.
     ///
     /// # Errors
     ///
@@ -25,6 +26,11 @@ impl Controller {
             let format = [self.state.format_version().record()];
             self.apply(&format)?;
             records.extend(format);
+        }
+        let restore_end = self.missing_restore_end();
+        if !restore_end.is_empty() {
+            self.apply(&restore_end)?;
+            records.extend(restore_end);
         }
         Ok(records)
     }

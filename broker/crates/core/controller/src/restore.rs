@@ -17,7 +17,8 @@ use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::image::{Image, ResourceConfigs};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_metadata::restore::{
-    ClusterRestore, RestorePhase, TopicRestore, holds_listeners, use_numeric_names, warning_record,
+    ClusterRestore, RestorePhase, TopicRestore, end_time_ms, end_time_record, holds_listeners,
+    use_numeric_names, warning_record,
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
@@ -108,6 +109,16 @@ impl Controller {
         }
     }
 
+    /// The end time of a restore that an earlier release has finished. Its real one is unknown, and
+    /// a later one only keeps group offsets for longer.
+    pub(crate) fn missing_restore_end(&self) -> Vec<MetadataRecord> {
+        let is_missing = RestorePhase::stored(&self.state) == Some(RestorePhase::Independent)
+            && end_time_ms(&self.state).is_none();
+        let mut records = Vec::from_iter(is_missing.then(|| end_time_record(self.wall_ms)));
+        use_numeric_names(&self.state, &mut records);
+        records
+    }
+
     /// Each batch follows from the state alone, so a new controller resumes where this one stops.
     fn restore_cluster(&self, backup: &RestoredCluster) -> Result<Vec<MetadataRecord>, ApiError> {
         let phase = RestorePhase::of(&self.state, &self.config.file);
@@ -182,7 +193,9 @@ impl Controller {
             (Some(RestorePhase::Held), RestorePhase::Serving) => {
                 !holds_listeners(&self.state, &self.config.file)
             }
-            (Some(RestorePhase::Serving), RestorePhase::Independent) => true,
+            (Some(RestorePhase::Serving), RestorePhase::Independent) => {
+                return Ok(vec![end_time_record(self.wall_ms), next.record()]);
+            }
             _ => false,
         };
         Ok(if is_allowed { vec![next.record()] } else { Vec::new() })

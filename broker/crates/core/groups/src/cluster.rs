@@ -41,6 +41,12 @@ pub trait Cluster: Debug + Send + Sync {
         None
     }
 
+    /// The wall time before which the retention of no offset starts. A restore sets it, so that
+    /// the time in a backup does not count.
+    fn offset_retention_start_ms(&self) -> i64 {
+        i64::MIN
+    }
+
     /// Whether the limits of tenants leave room for a new group. If so, the group counts at once.
     /// The coordinator has `total` groups, and `count` returns those with a prefix.
     fn admits_group(&self, _group: &str, _total: usize, _count: &dyn Fn(&str) -> usize) -> bool {

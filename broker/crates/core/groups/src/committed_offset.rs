@@ -38,8 +38,8 @@ pub enum OffsetOrigin {
     Local = 0,
     /// A cluster link. The retention period has not started.
     Synced = 1,
-    /// A cluster link whose topic has become writable. Retention starts no earlier than the commit
-    /// timestamp.
+    /// A cluster link whose topic has become writable, or whose source no longer has the group.
+    /// Retention starts no earlier than the commit timestamp.
     Released = 2,
 }
 
@@ -55,10 +55,12 @@ pub(crate) enum Expiry {
 }
 
 impl Expiry {
+    /// The retention period, explicit or not, starts no earlier than `earliest_start_ms`.
     pub(crate) fn has_expired(
         self,
         committed: &CommittedOffset,
         retention_ms: i64,
+        earliest_start_ms: i64,
         now_ms: i64,
     ) -> bool {
         let since = match self {
@@ -67,9 +69,12 @@ impl Expiry {
             Self::Since(since) => since.max(committed.committed_ms),
             Self::SinceCommit => committed.committed_ms,
         };
-        match committed.expires_ms {
-            Some(expires_ms) => now_ms >= expires_ms,
-            None => now_ms.saturating_sub(since) >= retention_ms,
-        }
+        let (since, retention_ms) = match committed.expires_ms {
+            Some(expires_ms) => {
+                (committed.committed_ms, expires_ms.saturating_sub(committed.committed_ms))
+            }
+            None => (since, retention_ms),
+        };
+        now_ms.saturating_sub(since.max(earliest_start_ms)) >= retention_ms
     }
 }

@@ -19,6 +19,8 @@ pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
 /// How far the leader epochs of a restored or linked partition start above those of its source.
 /// Clients ignore epochs below those they have seen, including later ones of the source.
 pub const LEADER_EPOCH_GAP: i32 = 10_000;
+/// The entry with the wall time at which the restore became [`RestorePhase::Independent`].
+const END_TIME: &str = "end.time.ms";
 
 /// The progress of a cluster restore. Never decreases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,6 +85,28 @@ pub fn holds_listeners(image: &Image, file: &BTreeMap<String, String>) -> bool {
 #[must_use]
 pub fn suspends_retention(image: &Image) -> bool {
     RestorePhase::stored(image).is_some_and(|phase| phase <= RestorePhase::Held)
+}
+
+/// The wall time before which the retention of no group offset starts: the end of the cluster
+/// restore, `i64::MAX` until that is stored, or `i64::MIN` if the cluster was not restored.
+#[must_use]
+pub fn offset_retention_start_ms(image: &Image) -> i64 {
+    match RestorePhase::stored(image) {
+        None | Some(RestorePhase::Refused) => i64::MIN,
+        Some(_) => end_time_ms(image).unwrap_or(i64::MAX),
+    }
+}
+
+/// The wall time at which the cluster restore ended. Releases up to 0.4.0 did not store it.
+#[must_use]
+pub fn end_time_ms(image: &Image) -> Option<i64> {
+    entries(image, RESTORE_RESOURCE)?.get(END_TIME)?.parse().ok()
+}
+
+/// The record that stores the [`end_time_ms`].
+#[must_use]
+pub fn end_time_record(wall_ms: i64) -> MetadataRecord {
+    record(RESTORE_RESOURCE, END_TIME, Some(wall_ms.to_string()))
 }
 
 /// Whether [`PLACEMENT_RESOURCE`] exists.

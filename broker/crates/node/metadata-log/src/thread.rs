@@ -494,6 +494,7 @@ impl ThreadState {
             image.cluster.broker(*id).is_some_and(|broker| broker.epoch < self.first_offset)
         });
         let mut controller = Controller::new(config, image, next_offset, now_ms, restarted_broker);
+        controller.set_wall_ms(self.driver.wall_ms());
         let records = controller.activate()?;
         self.controller = Some(controller);
         self.report_active(true);

@@ -7,6 +7,7 @@ use barnabas_metadata::record::{
 use barnabas_metadata::reserved::is_restore_resource;
 use barnabas_metadata::restore::{
     HOLD_CONFIG, SOURCE_CONFIG, has_legacy_placement, legacy_placement_record,
+    offset_retention_start_ms,
 };
 use barnabas_metadata::tenant::Tenant;
 use barnabas_metadata::{FormatVersion, extensions_record};
@@ -241,6 +242,30 @@ fn holds_until_released_and_omits_tokens() {
     send(&mut cluster, RestoreRequest::Advance(RestorePhase::Serving)).unwrap();
     cluster.configure(4, "", HOLD_CONFIG, None);
     assert_eq!(phase(&cluster), RestorePhase::Serving);
+}
+
+#[test]
+fn starts_offset_retention_once_when_restore_ends() {
+    let start = |cluster: &Cluster| offset_retention_start_ms(cluster.controller.state());
+    assert_eq!(start(&Cluster::new(1)), i64::MIN);
+    for is_ended_by_old_release in [false, true] {
+        let mut cluster = loaded_once(false);
+        cluster.controller.activate().unwrap();
+        assert_eq!(start(&cluster), i64::MAX);
+        cluster.controller.set_wall_ms(70);
+        if is_ended_by_old_release {
+            let mut records = [RestorePhase::Independent.record()];
+            use_numeric_names(cluster.controller.state(), &mut records);
+            cluster.controller.apply(&records).unwrap();
+            assert_eq!(start(&cluster), i64::MAX);
+            assert_eq!(cluster.controller.activate().unwrap().len(), 1);
+        } else {
+            send(&mut cluster, RestoreRequest::Advance(RestorePhase::Independent)).unwrap();
+        }
+        cluster.controller.set_wall_ms(90);
+        assert_eq!(cluster.controller.activate().unwrap(), []);
+        assert_eq!((start(&cluster), phase(&cluster)), (70, RestorePhase::Independent));
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, GROUPS_MAX, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
+use barnabas_metadata::restore::offset_retention_start_ms;
 use barnabas_metadata::usage::{Meter, Occupancy};
 use barnabas_metadata::{FormatVersion, Image, LiveConfig};
 use barnabas_partitions::UsageLimits;
@@ -149,6 +150,10 @@ impl Cluster for View {
         linked.is_read_only().then_some(linked.link.as_str())
     }
 
+    fn offset_retention_start_ms(&self) -> i64 {
+        offset_retention_start_ms(&self.image)
+    }
+
     fn admits_group(&self, group: &str, total: usize, count: &dyn Fn(&str) -> usize) -> bool {
         let shard = Occupancy::reserving_within(total, GROUPS_MAX);
         self.usage.admits(&self.image.tenants, Meter::Groups, group, shard, count)
@@ -188,6 +193,7 @@ mod tests {
     use barnabas_metadata::record::{
         ConfigRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
     };
+    use barnabas_metadata::restore::{RestorePhase, end_time_record};
 
     use super::*;
 
@@ -233,6 +239,16 @@ mod tests {
         for (version, expected) in [(FormatVersion::V0_3, true), (FormatVersion::V0_4, false)] {
             let cluster = publish(&current, &mut image, vec![version.record()]);
             assert_eq!(cluster.allows_rollback(), expected);
+        }
+    }
+
+    #[test]
+    fn restore_postpones_offset_retention() {
+        let (current, mut image) = start();
+        for (record, expected) in [(RestorePhase::Held.record(), i64::MAX), (end_time_record(7), 7)]
+        {
+            let cluster = publish(&current, &mut image, vec![record]);
+            assert_eq!(cluster.offset_retention_start_ms(), expected);
         }
     }
 
