@@ -4,8 +4,8 @@ use std::error::Error;
 use std::path::Path;
 
 use barnabas_backup::snapshot::SEALED_FILES_LABEL;
-use barnabas_backup::{BackupKey, KeyFileError};
-use barnabas_backup_store::{BackupReader, ReadError};
+use barnabas_backup::{BackupKey, KeyFileError, TopicBackup};
+use barnabas_backup_store::{BackupReader, ReadError, UtcTime};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::Bucket;
 use barnabas_runtime::{Clock, SystemClock};
@@ -39,8 +39,11 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let reader = BackupReader::open(&Bucket::open(&CloudStores, &config.source)?).await?;
     let summary = reader.summary(config.generation).await?;
     let list_bytes = summary.topics.bytes.saturating_add(summary.base_bytes);
+    let (mut topics, mut bytes) = (summary.topic_count, summary.log_bytes);
     let (first, second) = if list_bytes <= TOPICS_BYTES_MAX {
         let selection = reader.select(Some(summary.generation), &config.selection).await?;
+        topics = selection.topics.len();
+        bytes = selection.topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add);
         (selection.warning.clone(), selection.retention_warning(SystemClock::default().wall_ms()))
     } else {
         let (catalog, stale) = (reader.catalog().await?, summary.stale_partitions.join(", "));
@@ -52,7 +55,11 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
         (partial, catalog.deleted_topics_warning(summary.generation))
     };
     let (url, generation, id) = (&config.source.url, summary.generation, reader.cluster_id());
-    let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
+    let time = UtcTime(summary.started_ms);
+    let mut lines = vec![
+        format!("{url} has backup {generation} of cluster {id}."),
+        format!("Its recovery point is {time}, and it restores {topics} topics of {bytes} bytes."),
+    ];
     lines.extend(first.iter().chain(&second).map(|warning| format!("Warning: {warning}")));
     let Some(key) = key else {
         lines.extend(summary.secrets.as_ref().map(|_| MISSING_KEY.to_owned()));

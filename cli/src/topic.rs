@@ -73,7 +73,8 @@ pub(crate) enum TopicCommand {
     ///
     /// The new topic has the records, offsets and configs of the backup, and a new id. Requires
     /// Alter on the cluster. The result is `loading` if partitions have no leader after 30 seconds;
-    /// the restore then continues on the brokers.
+    /// the restore then continues on the brokers. Without Describe on the new topic, the result is
+    /// `started`.
     Restore(Restore),
 }
 

@@ -272,6 +272,13 @@ fn restores_deleted_topics_for_cluster_admins() {
     assert_eq!(names.map(|name| cluster.content(name)), expected);
     assert_eq!(names.map(|name| cluster.produce(name, BatchOptions::default())), [5; 4]);
     cluster.await_backup();
+
+    assert_eq!(restore("node", "t", "ambiguous"), ErrorCode::RESOURCE_NOT_FOUND);
+    let configs = [("cleanup.policy", "delete"), ("retention.bytes", "0")];
+    let expiring = requests::topic("expiring", 0, -1, &configs);
+    let expiring = CreatableTopic { restore_from: "renamed".to_owned(), ..expiring };
+    let notes = cluster.nodes.client(1).create_topic(expiring).error_message.unwrap();
+    assert!(notes.contains("renamed with id") && notes.contains("retention deletes"), "{notes}");
 }
 
 #[test]

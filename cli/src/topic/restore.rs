@@ -5,6 +5,7 @@ use std::time::Duration;
 use barnabas_client::cluster::creatable_topic;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreatableTopic;
+use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::Args;
 use tokio::time::{sleep, timeout};
 
@@ -18,10 +19,13 @@ use crate::text::printable;
 /// How long the command waits for the partitions to load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const RESTORED: &str = "restored";
+/// The result for a user who cannot see whether the partitions have loaded.
+const STARTED: &str = "started";
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// Name or id of the topic in the backup.
+    /// Name or id of the topic in the backup. A name that several topics have had is rejected.
     #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     topic: String,
     /// Name of the new topic (default: TOPIC).
@@ -36,23 +40,33 @@ pub(crate) struct Restore {
     /// Override a config of the backup, e.g. retention.ms=-1 (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     set: Vec<(String, String)>,
-    /// Validate the request without restoring the topic.
+    /// Show the chosen backup and what retention would delete, without restoring the topic.
     #[arg(long)]
     dry_run: bool,
 }
 
 pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> {
     let name = restore.to.as_ref().unwrap_or(&restore.topic);
-    let mut warnings = Vec::new();
+    let mut notes = Vec::new();
     for (_, topic) in cluster.create_topics(vec![creatable(restore, name)], restore.dry_run).await?
     {
-        warnings.extend(topic.map_err(explain)?.warning.as_deref().map(printable));
+        notes.extend(topic.map_err(explain)?.warning.unwrap_or_default().lines().map(printable));
     }
-    let is_done = restore.dry_run || timeout(LOAD_TIMEOUT, loaded(cluster, name)).await.is_ok();
-    let mut changes = Changes::new(if is_done { "restored" } else { "loading" }, restore.dry_run);
+    let result = if restore.dry_run {
+        RESTORED
+    } else {
+        timeout(LOAD_TIMEOUT, await_load(cluster, name)).await.unwrap_or("loading")
+    };
+    if result == STARTED {
+        notes.push(format!(
+            "the brokers load the topic, but following their progress requires Describe on {}",
+            printable(name)
+        ));
+    }
+    let mut changes = Changes::new(result, restore.dry_run);
     changes.record(name, Ok(()));
     let mut report = changes.report();
-    report.warnings.extend(warnings);
+    report.warnings.extend(notes);
     Ok(report)
 }
 
@@ -83,23 +97,39 @@ fn explain(rejection: Rejection) -> Error {
     }
 }
 
-/// Waits until every partition has a leader.
-async fn loaded(cluster: &Cluster, name: &str) {
+/// Waits for a final [`load_result`].
+async fn await_load(cluster: &Cluster, name: &str) -> &'static str {
     let names = [name.to_owned()];
     loop {
         if let Ok(metadata) = cluster.metadata(Some(&names[..])).await
-            && let Ok(topic) = metadata.topic(name)
-            && topic.partitions.iter().all(|partition| partition.leader_id >= 0)
+            && let Some(result) = metadata.topics.get(name).and_then(load_result)
         {
-            return;
+            return result;
         }
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// `None` until every partition has a leader.
+fn load_result(topic: &MetadataResponseTopic) -> Option<&'static str> {
+    match topic.error_code {
+        ErrorCode::NONE => topic.partitions.iter().all(|it| it.leader_id >= 0).then_some(RESTORED),
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => Some(STARTED),
+        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn does_not_wait_for_topic_that_user_cannot_describe() {
+        let result =
+            |error_code| load_result(&MetadataResponseTopic { error_code, ..Default::default() });
+        assert_eq!(result(ErrorCode::TOPIC_AUTHORIZATION_FAILED), Some(STARTED));
+        assert_eq!(result(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), None);
+    }
 
     #[test]
     fn replaces_hints_that_are_meant_for_other_commands() {

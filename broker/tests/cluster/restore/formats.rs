@@ -6,7 +6,7 @@ use std::path::Path;
 use barnabas_backup::{Catalog, catalog_key};
 use barnabas_backup_store::{BackupReader, Depth, verify_generation};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
-use barnabas_records::BatchOptions;
+use barnabas_records::{BatchOptions, RecordBatch};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::UpdateFeaturesRequest;
 use barnabas_wire::api::create_topics::CreatableTopic;
@@ -14,6 +14,8 @@ use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
+use bytes::Bytes;
+use tempfile::TempDir;
 
 use super::fixture::{Fixture, NEW_CLUSTER, commit, files, shared_dir};
 use crate::TIMEOUT;
@@ -132,6 +134,23 @@ fn restores_generations_from_before_and_after_format_upgrade() {
 
 #[test]
 fn lost_pack_with_abort_marker_exposes_no_aborted_record() {
+    let (_dir, new, mut expected) = restore_without_pack("delete");
+    expected.drain(1..3);
+    assert_eq!(new.content("t"), (0, expected));
+}
+
+#[test]
+fn lost_pack_of_compacted_topic_becomes_abort_marker_and_empty_batch() {
+    let (_dir, new, expected) = restore_without_pack("compact");
+    let (_, batches) = new.content("t");
+    assert_eq!((&batches[0], &batches[3..]), (&expected[0], &expected[3..]));
+    assert_eq!(RecordBatch::parse(&batches[2]).unwrap().header.records_count, 0);
+    assert!(new.nodes.stderr(1).contains("older") || new.nodes.stderr(2).contains("older"));
+}
+
+/// Restores `t` without its second and third batch: an abort marker and a record. Checks that the
+/// first batch stays aborted, and returns the new cluster and the original batches.
+fn restore_without_pack(cleanup_policy: &str) -> (TempDir, Fixture, Vec<Bytes>) {
     let dir = shared_dir();
     let old = Fixture::start(dir.path(), CLUSTER, "");
     create_on(&old, 1, 1);
@@ -145,27 +164,31 @@ fn lost_pack_with_abort_marker_exposes_no_aborted_record() {
         old.leader("t").call(11, &request("t", BatchOptions::default(), &[Some(value)]));
         old.await_backup();
     }
-    let (_, mut expected) = old.content("t");
+    let (_, expected) = old.content("t");
+    let altered = old.nodes.client(1).set_topic_config("t", "cleanup.policy", cleanup_policy);
+    assert_eq!(altered, ErrorCode::NONE);
+    old.await_backup();
     drop(old);
 
     let source = dir.path().join(CLUSTER);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let (_, topic) = runtime.block_on(open_reader(&source).topic("t", None)).unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.expect("runtime should start");
+    let found = runtime.block_on(open_reader(&source).topic("t", None));
+    let (_, topic) = found.expect("topic should be backed up");
     assert_eq!(Vec::from_iter(topic.segments().map(|it| it.end_offset)), [1, 3, 4]);
     let lost = topic.partitions[0].segments[1].log_key();
-    fs::remove_file(source.join(&lost)).unwrap();
+    fs::remove_file(source.join(&lost)).expect("pack should exist");
     let settings = format!(
         "barnabas.restore.url=file://{}\nbarnabas.restore.lost.objects={lost}\n",
         source.display()
     );
     let new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
     new.await_phase("Independent");
-    expected.drain(1..3);
-    assert_eq!(new.content("t"), (0, expected));
     eventually(TIMEOUT, || {
         let aborted = new.leader("t").fetch("t", 0, 1).aborted_transactions;
         aborted.unwrap_or_default().iter().any(|it| it.producer_id == 9)
     });
+    (dir, new, expected)
 }
 
 fn open_reader(source: &Path) -> BackupReader {

@@ -32,6 +32,16 @@ pub enum ReadError {
     /// No backup has a topic with this name or id.
     #[error("topic {0} is not in the backup: see `barnabas backup list`")]
     NoTopic(String),
+    /// Several topics have had this name.
+    #[error("{count} topics have had the name {name}; specify one by its id: {newest}")]
+    Ambiguous {
+        /// The name.
+        name: String,
+        /// The number of topics.
+        count: usize,
+        /// Describes up to 10 of them.
+        newest: String,
+    },
     /// The topic's last backup has stale partitions, and the caller named no generation.
     #[error(
         "the topic's last backup is partial, with stale partitions {partitions}: to accept it, \
@@ -60,6 +70,18 @@ impl ReadError {
             self,
             Self::Store(StoreError::NotFound(_))
                 | Self::Content { cause: ContentError::Format(FormatError::Corrupt(_)), .. }
+        )
+    }
+
+    /// Whether the caller asked for a backup that does not exist, or must be more specific.
+    pub fn is_no_match(&self) -> bool {
+        matches!(
+            self,
+            Self::NoBackup
+                | Self::NoGeneration(_)
+                | Self::NoTopic(_)
+                | Self::Ambiguous { .. }
+                | Self::Partial { .. }
         )
     }
 

@@ -10,15 +10,13 @@ use barnabas_metadata::Image;
 use barnabas_objects::{Bucket, Condition};
 use barnabas_tiering::layout::CLAIM_KEY;
 use barnabas_tiering::{Claim, format};
-use barnabas_wire::Uuid;
 use bytes::Bytes;
 
+use crate::choice::{Search, TopicChoice, check_deleted_name};
 use crate::error::ReadError;
 
 /// The size of one download, so that a large object does not need a longer request timeout.
 const RANGE_BYTES: u64 = 8 << 20;
-/// The number of stale partitions that an error names.
-const NAMED_PARTITIONS: usize = 10;
 
 /// A read-only view of a cluster's backups. Nothing is cached.
 #[derive(Clone, Debug)]
@@ -81,6 +79,9 @@ impl BackupReader {
         let (summary, mut catalog) = (self.summary(generation).await?, self.catalog().await?);
         let topics = self.generation(&summary).await?.topics;
         let mut selection = Selection { summary, topics, warning: None };
+        for name in &options.deleted_topics {
+            check_deleted_name(&catalog, &selection, name)?;
+        }
         let deleted = selection.take_deleted(&mut catalog, &options.deleted_topics);
         selection.topics.extend(self.deleted_topics(&deleted.map_err(ReadError::NoTopic)?).await?);
         let number = selection.summary.generation;
@@ -166,40 +167,32 @@ impl BackupReader {
         }
     }
 
-    /// Finds the latest backup of an existing or deleted topic, or its backup in `generation`.
-    /// Returns the generation that the backup is from. Stale partitions need a `generation`.
+    /// Finds the backup of an existing or deleted topic in `generation`, or else its newest one
+    /// without stale partitions. Without a `generation`, the name of a recreated topic is rejected.
+    pub async fn choose_topic(
+        &self,
+        name_or_id: &str,
+        generation: Option<u64>,
+    ) -> Result<TopicChoice, ReadError> {
+        let catalog = self.catalog().await?;
+        let mut search = Search::new(&catalog, name_or_id, generation);
+        loop {
+            let source = search.next_source()?;
+            let list = self.topics(source.list).await?;
+            if let Some(choice) = search.add(source, list)? {
+                return Ok(choice);
+            }
+        }
+    }
+
+    /// The generation and the topic of [`choose_topic`](Self::choose_topic).
     pub async fn topic(
         &self,
         name_or_id: &str,
         generation: Option<u64>,
     ) -> Result<(u64, TopicBackup), ReadError> {
-        let wanted_id = name_or_id.parse::<Uuid>().ok();
-        let is_wanted = |name: &str, id: Uuid| name == name_or_id || Some(id) == wanted_id;
-        let catalog = self.catalog().await?;
-        let deleted = catalog.deleted_topics.iter().rfind(|it| {
-            is_wanted(&it.name, it.id) && generation.is_none_or(|wanted| it.generation == wanted)
-        });
-        let kept = catalog.find(generation).map(|it| (it.generation, &it.topics));
-        let mut sources = [kept, deleted.map(|it| (it.generation, &it.topics))];
-        // A topic that was deleted during an outage has a backup after the last complete one.
-        if deleted.zip(kept).is_some_and(|(deleted, kept)| deleted.generation > kept.0) {
-            sources.reverse();
-        }
-        let mut error = match kept {
-            Some(_) => ReadError::NoTopic(name_or_id.to_owned()),
-            None => generation.map_or(ReadError::NoBackup, ReadError::NoGeneration),
-        };
-        for source in sources {
-            let Some((number, object)) = source else { continue };
-            let mut topics = self.topics(object).await?.topics.into_iter();
-            let Some(topic) = topics.find(|it| is_wanted(&it.name, it.id)) else { continue };
-            let stale: Vec<_> = topic.stale_partitions().take(NAMED_PARTITIONS).collect();
-            if stale.is_empty() || generation.is_some() {
-                return Ok((number, topic));
-            }
-            error = ReadError::Partial { generation: number, partitions: stale.join(", ") };
-        }
-        Err(error)
+        let choice = self.choose_topic(name_or_id, generation).await?;
+        Ok((choice.generation(), choice.topic))
     }
 
     /// Reads a part of the running generation, which follows `previous`.

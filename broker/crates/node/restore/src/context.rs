@@ -12,8 +12,12 @@ use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::Partitions;
 use barnabas_storage::Disk;
 use barnabas_tiered_storage::ClusterBucket;
+use barnabas_tiering::RemoteSegment;
 use barnabas_wire::api::{AlterPartitionRequest, AlterPartitionResponse};
 use futures::future::BoxFuture;
+
+/// The config with the keys of the `.log` and `.pack` objects whose loss the user accepts.
+pub(crate) const LOST_OBJECTS: &str = "barnabas.restore.lost.objects";
 
 /// The components of a node that has a bucket.
 #[derive(Debug)]
@@ -40,6 +44,14 @@ pub struct RestoreContext {
     pub source: SourceOptions,
 }
 
+impl RestoreContext {
+    /// Whether the user accepts the loss of `segment`, in the restore of a cluster or a topic.
+    pub(crate) fn is_given_up(&self, segment: &RemoteSegment) -> bool {
+        let key = segment.log_key();
+        self.static_config.text(LOST_OBJECTS).split(',').any(|it| it.trim() == key)
+    }
+}
+
 /// `barnabas.restore.*`, apart from the location.
 #[derive(Debug, Default)]
 pub struct SourceOptions {
@@ -51,8 +63,6 @@ pub struct SourceOptions {
     pub brokers: usize,
     /// Changes to the backup's topics.
     pub selection: SelectionOptions,
-    /// The keys of the `.log` objects whose loss the user accepts.
-    pub lost_objects: Vec<String>,
 }
 
 /// Requests to the active controller. A response is `None` if no controller is reachable.

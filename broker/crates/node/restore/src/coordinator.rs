@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_backup::Selection;
+use barnabas_backup_store::UtcTime;
 use barnabas_controller::{RestoreRequest, RestoredCluster};
 use barnabas_metadata::Image;
 use barnabas_metadata::restore::{ClusterRestore, RestorePhase, awaits_metadata, holds_listeners};
@@ -69,9 +70,9 @@ async fn step(
 ) -> Result<(), RestoreError> {
     match RestorePhase::of(image, context.static_config.file()) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => {
-            let (backup, warning) = source::cluster(context).await?;
-            write_metadata(context, Arc::new(backup)).await?;
-            progress.set_warning(warning);
+            let choice = source::cluster(context).await?;
+            write_metadata(context, Arc::new(choice.metadata), choice.log_bytes).await?;
+            progress.set_warning(choice.retention_warning);
         }
         Some(RestorePhase::Held) if holds_listeners(image, context.static_config.file()) => {
             if checks.held.is_none()
@@ -117,16 +118,21 @@ fn check_retention(
 async fn write_metadata(
     context: &RestoreContext,
     backup: Arc<RestoredCluster>,
+    log_bytes: u64,
 ) -> Result<(), RestoreError> {
     while awaits_metadata(&context.image.load_full(), context.static_config.file()) {
         send(context, RestoreRequest::Cluster(Arc::clone(&backup))).await?;
         // A step without records returns before the image has caught up.
         sleep(Duration::from_millis(1)).await;
     }
+    // The default log filter shows this target.
     tracing::info!(
+        target: "barnabas_server::cluster_events",
         source = %backup.source.source_cluster_id,
         generation = backup.source.generation,
+        recovery_point = %UtcTime(backup.source.backup_time_ms),
         topics = backup.topics.len(),
+        bytes = log_bytes,
         credentials = backup.source.has_credentials,
         "restored the metadata"
     );

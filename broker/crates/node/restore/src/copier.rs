@@ -97,7 +97,8 @@ async fn copy_segments(
         let mut writer = bucket.edit(id, replica.topic(), epoch).await?;
         let mut next = writer.manifest().clone();
         let Some(foreign) = next_foreign(bucket, &next, cursor.failed_at) else { return Ok(true) };
-        let own = copy_segment(context, foreign, &next).await;
+        let own = bucket.copy(foreign, id, next.next_committer()).await;
+        let own = copy_or_gap(context, foreign, own, &next).await;
         let own = own.inspect_err(|_| cursor.failed_at = Some(foreign.base_offset))?;
         copied += own.log_bytes;
         next.replace(own);
@@ -106,16 +107,17 @@ async fn copy_segments(
     Ok(false)
 }
 
-/// A segment whose loss the user accepts becomes one without records, which readers skip.
-pub(crate) async fn copy_segment(
+/// Returns the `copy` of a `segment` that follows `manifest`. If the segment is damaged and the
+/// user accepts its loss, returns one without records instead, which readers skip.
+pub(crate) async fn copy_or_gap(
     context: &RestoreContext,
     segment: &RemoteSegment,
+    copy: Result<RemoteSegment, BucketError>,
     manifest: &Manifest,
 ) -> Result<RemoteSegment, BucketError> {
     let (bucket, id, committer) = (&context.bucket, manifest.id(), manifest.next_committer());
-    let is_given_up = context.source.lost_objects.contains(&segment.log_key());
-    match bucket.copy(segment, id, committer).await {
-        Err(error) if is_given_up && error.is_damage() => {
+    match copy {
+        Err(error) if error.is_damage() && context.is_given_up(segment) => {
             let index = match bucket.index(segment).await {
                 Err(error) if segment.pack.is_some() && error.is_damage() => {
                     substitute_index(bucket, segment, manifest).await?

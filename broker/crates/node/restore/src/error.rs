@@ -7,11 +7,13 @@ use barnabas_partitions::PartitionError;
 use barnabas_tiered_storage::BucketError;
 use barnabas_wire::ErrorCode;
 
+use crate::context::LOST_OBJECTS;
+
 /// A failed step of a restore.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages document the variants")]
 pub enum RestoreError {
-    #[error("cannot read the backup: {0}")]
+    #[error("{prefix}{0}", prefix = if .0.is_no_match() { "" } else { "cannot read the backup: " })]
     Backup(#[from] ReadError),
     #[error(transparent)]
     Bucket(#[from] BucketError),
@@ -31,8 +33,16 @@ pub enum RestoreError {
     Key(#[from] KeyFileError),
     #[error("object {0} is corrupt: find an intact generation with `barnabas backup verify`")]
     Corrupt(String),
-    #[error("{0}: find an intact generation with `barnabas backup verify`")]
+    #[error(
+        "{0}: put the object back, find an intact generation with `barnabas backup verify`, or \
+         give up its records by listing it in {LOST_OBJECTS}"
+    )]
     Damaged(ReadError),
+    #[error(
+        "the lost offsets are too few to abort the open transactions: to give up the next records \
+         too, add {0} to {LOST_OBJECTS}"
+    )]
+    NarrowGap(String),
     #[error("the backup lacks this partition: delete the topic")]
     MissingPartition,
     #[error(
@@ -49,12 +59,7 @@ impl RestoreError {
     #[must_use]
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Backup(
-                ReadError::NoBackup
-                | ReadError::NoGeneration(_)
-                | ReadError::NoTopic(_)
-                | ReadError::Partial { .. },
-            ) => ErrorCode::RESOURCE_NOT_FOUND,
+            Self::Backup(error) if error.is_no_match() => ErrorCode::RESOURCE_NOT_FOUND,
             _ => ErrorCode::KAFKA_STORAGE_ERROR,
         }
     }

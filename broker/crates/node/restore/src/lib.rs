@@ -9,6 +9,7 @@ mod coordinator;
 mod copier;
 mod ends;
 mod error;
+mod gap;
 mod gate;
 mod loader;
 mod partition;

@@ -7,21 +7,26 @@
 use std::sync::Arc;
 
 use barnabas_backup::PartitionBackup;
-use barnabas_backup_store::SegmentReader;
+use barnabas_backup_store::{ReadError, SegmentReader};
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, Partitions, Replica, Replicated};
 use barnabas_replication::{LeaderEpoch, UNKNOWN_OFFSET};
 use barnabas_storage::SliceIndex;
 use barnabas_tiered_storage::{BucketError, partition_id};
-use barnabas_tiering::RemoteSegment;
+use barnabas_tiering::{Manifest, RemoteSegment};
 use bytes::Bytes;
+use futures::future::join_all;
 
 use crate::batches::{self, LoadedLog};
 use crate::context::RestoreContext;
-use crate::copier::copy_segment;
+use crate::copier::copy_or_gap;
 use crate::ends::RestoredEnds;
 use crate::error::RestoreError;
+use crate::gap::Gap;
 use crate::progress::ROUND_BYTES;
+
+/// Each copy holds one packed segment of up to 1 MiB in memory.
+const CONCURRENT_UNPACKS: usize = 8;
 
 /// A replica and its backup.
 pub(crate) struct PartitionLoad<'a> {
@@ -63,13 +68,8 @@ impl PartitionLoad<'_> {
             next.trim(self.backup.log_start_offset);
             let start = next.log_start_offset();
             let expired = self.backup.segments.partition_point(|it| it.end_offset <= start);
-            for segment in &self.backup.segments[expired..] {
-                // A reference to a pack would keep other partitions' deleted records in the bucket.
-                let segment = match segment.pack {
-                    Some(_) => Box::pin(copy_segment(self.context, segment, &next)).await?,
-                    None => segment.clone(),
-                };
-                next.append(segment).map_err(BucketError::from)?;
+            for segments in self.backup.segments[expired..].chunks(CONCURRENT_UNPACKS) {
+                Box::pin(self.list(segments, &mut next)).await?;
             }
             writer.commit(next).await?;
         }
@@ -81,13 +81,38 @@ impl PartitionLoad<'_> {
         self.install(start, index).await
     }
 
+    /// Appends `segments` to `manifest`. Packed ones are copied, because a reference to a pack
+    /// would keep other partitions' deleted records in the bucket.
+    async fn list(
+        &self,
+        segments: &[RemoteSegment],
+        manifest: &mut Manifest,
+    ) -> Result<(), BucketError> {
+        let (bucket, id, committer) =
+            (&self.context.bucket, manifest.id(), manifest.next_committer());
+        let mut copies = Vec::new();
+        for segment in segments {
+            copies.push(async move {
+                match segment.pack {
+                    Some(_) => bucket.copy(segment, id, committer).await,
+                    None => Ok(segment.clone()),
+                }
+            });
+        }
+        for (segment, copy) in segments.iter().zip(join_all(copies).await) {
+            let own = copy_or_gap(self.context, segment, copy, manifest).await?;
+            manifest.append(own)?;
+        }
+        Ok(())
+    }
+
     /// Returns whether all segments are in the local log.
     async fn download(&self) -> Result<bool, RestoreError> {
         let PartitionBackup { segments, end_offset, .. } = self.backup;
         let start = segments.first().map_or(*end_offset, |first| first.base_offset);
         self.install(start, SliceIndex::empty_at(start)).await?;
         let mut downloaded = 0;
-        for segment in segments {
+        for (at, segment) in segments.iter().enumerate() {
             let before = self.replica.log.end_offset();
             if segment.end_offset <= before {
                 continue;
@@ -95,13 +120,48 @@ impl PartitionLoad<'_> {
             if downloaded >= ROUND_BYTES {
                 return Ok(false);
             }
-            self.download_segment(segment).await?;
+            match self.download_segment(segment).await {
+                Err(RestoreError::Damaged(error)) if self.context.is_given_up(segment) => {
+                    self.skip(&segments[at..], &error).await?;
+                }
+                result => result?,
+            }
             // A segment that ends in a compaction gap is read again in the next round.
             if self.replica.log.end_offset() > before {
                 downloaded += segment.log_bytes;
             }
         }
         Ok(true)
+    }
+
+    /// Continues the log after the first of `segments`, which is lost.
+    async fn skip(
+        &self,
+        segments: &[RemoteSegment],
+        error: &ReadError,
+    ) -> Result<(), RestoreError> {
+        let log = &self.replica.log;
+        let lost_epoch = segments.first().and_then(|it| it.epochs.first()).map_or(0, |it| it.epoch);
+        let gap = Gap {
+            start_offset: log.end_offset(),
+            epoch: log.latest_epoch().map_or(lost_epoch, |latest| latest.epoch),
+            open: log.open_transactions(),
+        };
+        let lost = gap.extent(segments);
+        if let Some(intact) = lost.iter().find(|it| !self.context.is_given_up(it)) {
+            return Err(RestoreError::NarrowGap(intact.log_key()));
+        }
+        let Some(last) = lost.last() else { return Ok(()) };
+        tracing::warn!(
+            topic = self.replica.topic(),
+            partition = self.replica.key.partition,
+            offsets = ?(gap.start_offset..last.end_offset),
+            aborted_transactions = gap.open.len(),
+            %error,
+            "skipping lost records: their keys have older values or none, and deleted keys can \
+             return"
+        );
+        self.append(self.uncommitted(gap.fill(last.end_offset, last.uploaded_ms))).await
     }
 
     /// The last batches are appended only if the checksum of the whole segment matches.

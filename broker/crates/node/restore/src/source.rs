@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, Selection, TopicBackup, partial_warning, rewind_links};
-use barnabas_backup_store::BackupReader;
+use barnabas_backup::{BackupKey, Selection, TopicBackup, rewind_links};
+use barnabas_backup_store::{BackupReader, TopicChoice};
 use barnabas_controller::{RestoredCluster, RestoredTopic};
 use barnabas_metadata::image::{Delta, Image};
 use barnabas_metadata::restore::{ClusterRestore, TopicRestore, legacy_placement_record};
@@ -13,19 +13,27 @@ use barnabas_tiered_storage::ClusterBucket;
 use crate::context::RestoreContext;
 use crate::error::RestoreError;
 
-/// Finds a topic in the cluster's own backups, and returns it with its generation and the warning
-/// about its stale partitions.
+/// The backup that a cluster is restored from.
+pub(crate) struct ClusterChoice {
+    pub(crate) metadata: RestoredCluster,
+    /// The size of the record batches.
+    pub(crate) log_bytes: u64,
+    pub(crate) retention_warning: Option<String>,
+}
+
+/// Finds a topic in the cluster's own backups, and returns the backup and the topic to create.
 ///
 /// # Errors
 ///
-/// Fails if no backup has the topic, or if the bucket cannot be read.
+/// Fails if no backup has the topic, if the name is ambiguous, or if the bucket cannot be read.
 pub async fn find_topic(
     bucket: &ClusterBucket,
     name_or_id: &str,
     generation: Option<u64>,
-) -> Result<(u64, RestoredTopic, Option<String>), RestoreError> {
-    let (generation, topic) = own_backups(bucket).topic(name_or_id, generation).await?;
-    Ok((generation, metadata_of(&topic), partial_warning(&[topic])))
+) -> Result<(TopicChoice, RestoredTopic), RestoreError> {
+    let choice = own_backups(bucket).choose_topic(name_or_id, generation).await?;
+    let topic = metadata_of(&choice.topic);
+    Ok((choice, topic))
 }
 
 /// The segments of a single restored topic.
@@ -54,11 +62,8 @@ pub(crate) async fn pinned_cluster(
     Ok(Selection { summary, topics, warning: None })
 }
 
-/// The metadata of the pinned generation, or else of the configured one, and the warning
-/// about its retention.
-pub(crate) async fn cluster(
-    context: &RestoreContext,
-) -> Result<(RestoredCluster, Option<String>), RestoreError> {
+/// Reads the pinned generation, or else the configured one.
+pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, RestoreError> {
     let store = context.bucket.source().ok_or(RestoreError::NoSource)?;
     let reader = BackupReader::open(store).await?;
     // The cluster id of a segment selects the store that has it.
@@ -90,6 +95,7 @@ pub(crate) async fn cluster(
     if key.is_none() && summary.secrets.is_some() {
         tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
     }
+    let log_bytes = topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add);
     let topics = topics.iter().map(metadata_of).collect();
     let source = ClusterRestore {
         source_cluster_id: reader.cluster_id().to_owned(),
@@ -102,8 +108,8 @@ pub(crate) async fn cluster(
         configured => configured,
     };
     let topic_defaults = summary.topic_defaults;
-    let cluster = RestoredCluster { source, image, topics, topic_defaults, brokers, warning };
-    Ok((cluster, retention_warning))
+    let metadata = RestoredCluster { source, image, topics, topic_defaults, brokers, warning };
+    Ok(ClusterChoice { metadata, log_bytes, retention_warning })
 }
 
 fn own_backups(bucket: &ClusterBucket) -> BackupReader {

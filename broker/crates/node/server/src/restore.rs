@@ -26,7 +26,6 @@ pub(crate) fn restorer(
         key_file: config.key_file.clone(),
         brokers: config.brokers,
         selection: config.selection.clone(),
-        lost_objects: config.lost_objects.clone(),
     });
     Arc::new(Restorer::new(RestoreContext {
         node_id: node.cluster.identity.node_id,

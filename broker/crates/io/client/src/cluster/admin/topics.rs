@@ -28,7 +28,7 @@ pub type PartitionOutcomes = Vec<(Partition, Result<(), Rejection>)>;
 pub struct CreatedTopic {
     /// The topic ID.
     pub id: Uuid,
-    /// For a restored topic, what its backup lacks.
+    /// For a restored topic, notes about its backup, one per line.
     pub warning: Option<String>,
 }
 

@@ -20,8 +20,8 @@ pub(super) async fn handle(
         _ => Err(invalid("a request that restores a topic must have no other topic")),
     };
     let template = match outcome {
-        Ok((topic_id, warning)) => {
-            CreatableTopicResult { topic_id, error_message: warning, ..Default::default() }
+        Ok((topic_id, notes)) => {
+            CreatableTopicResult { topic_id, error_message: Some(notes), ..Default::default() }
         }
         Err(ApiError { code, message }) => CreatableTopicResult {
             error_code: code,
@@ -34,12 +34,12 @@ pub(super) async fn handle(
     CreateTopicsResponse { throttle_time_ms: 0, topics }
 }
 
-/// Returns the new id, and a warning if the backup is partial.
+/// Returns the new id, and notes about the backup, one per line.
 async fn restore(
     ctx: &RequestContext,
     wanted: &CreatableTopic,
     validate_only: bool,
-) -> Result<(Uuid, Option<String>), ApiError> {
+) -> Result<(Uuid, String), ApiError> {
     // A restore can expose any topic's records under another name, as a change of ACLs can.
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "restoring a topic requires Alter on the cluster";
@@ -53,7 +53,7 @@ async fn restore(
     };
     let (source, generation) = parse_source(&wanted.restore_from)?;
     let found = find_topic(bucket, source, generation).await;
-    let (generation, mut topic, warning) =
+    let (choice, mut topic) =
         found.map_err(|error| ApiError::new(error.code(), error.to_string()))?;
     topic.name.clone_from(&wanted.name);
     if wanted.replication_factor > 0 {
@@ -65,8 +65,10 @@ async fn restore(
             None => topic.configs.remove(&config.name),
         };
     }
-    match ctx.controller().call(RestoreRequest::Topic { topic, generation, validate_only }).await {
-        Ok(created) => Ok((created?.unwrap_or(Uuid::ZERO), warning)),
+    let notes = choice.notes(&topic.configs, ctx.node().clock.wall_ms()).join("\n");
+    let request = RestoreRequest::Topic { topic, generation: choice.generation(), validate_only };
+    match ctx.controller().call(request).await {
+        Ok(created) => Ok((created?.unwrap_or(Uuid::ZERO), notes)),
         Err(error) => Err(ApiError::new(ErrorCode::NOT_CONTROLLER, error.to_string())),
     }
 }
