@@ -175,8 +175,8 @@ pub struct KafkaTopicSpec {
     pub placement: Option<Placement>,
 
     /// Kafka topic configs, for example `retention.ms: 3600000`. All values except integers must be
-    /// quoted. Configs that are not listed are reset to the broker's default. An existing topic is
-    /// adopted only if all of its config overrides are listed.
+    /// quoted. Configs that are not listed are reset to the broker's default, unless a cluster link
+    /// copied them. An existing topic is adopted only if all of its other overrides are listed.
     #[serde(default, skip_serializing_if = "Configs::is_empty")]
     #[schemars(schema_with = "config::topic_configs")]
     pub config: Configs,
@@ -273,6 +273,10 @@ pub struct KafkaTopicStatus {
     /// deleted and recreated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
+
+    /// The configs that a cluster link copied and the spec omits. They keep their values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copied_configs: Vec<String>,
 
     /// The current number of partitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]

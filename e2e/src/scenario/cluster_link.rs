@@ -136,18 +136,18 @@ impl Migration<'_> {
         self.fixture.await_condition(LINK, "Ready", "Mirroring").map(drop)
     }
 
-    /// A KafkaTopic without the copied configs stalls, and is Ready with the lines that it names.
+    /// A KafkaTopic stalls with another value for a copied config, and keeps those that it omits.
     fn adopt_topic(&self, topic: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n");
-        self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
+        let changed = format!("{spec}  config: {{retention.ms: 1000}}\n");
+        self.fixture.apply(&topic_manifest(CLUSTER, topic, &changed))?;
         let object = format!("kafkatopic/{topic}");
-        let message = self.fixture.await_condition(&object, "Stalled", "ConfigsNotInSpec")?;
+        self.fixture.await_condition(&object, "Stalled", "ConfigsNotInSpec")?;
+        self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
+        self.fixture.await_topic_reconciled(topic, TIMEOUT)?;
         let retention = self.brokers.query(|it| it.topic_config(topic, "retention.ms"))?;
         ensure!(retention.as_deref() == Some(RETENTION_MS), "{topic} retains for {retention:?} ms");
-        let (_, configs) = message.split_once("spec.config: ").context(&message)?;
-        let spec = format!("{spec}  config: {{{configs}}}\n");
-        self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
-        self.fixture.await_topic_reconciled(topic, TIMEOUT).map(drop)
+        Ok(())
     }
 
     /// Applies the manifest from before the promotion. A later write to the source is reported, and

@@ -6,11 +6,11 @@ reasons! {
     "KafkaTopic: Stalled",
     "A tenant's topic can also [violate a rule](#tenant-rule-violations)." {
         ConfigsNotInSpec:
-            "The existing topic has configs that the spec omits. A config that a cluster link \
-             copied must be in the spec with the copied value, also after the cut-over.",
-            "Add the configs to `spec.config`, or delete them from the topic. To change copied \
-             configs after the cut-over, list their names, separated by commas, in the annotation \
-             `kafka.barnabas.dev/change-copied-configs`.";
+            "The existing topic has configs that the spec omits, or the spec has another value for \
+             a config that a cluster link copied.",
+            "Add the missing configs to `spec.config`, or delete them from the topic. Remove \
+             copied configs from the spec. To change them after the cut-over, list their names, \
+             separated by commas, in the annotation `kafka.barnabas.dev/change-copied-configs`.";
         InternalTopic:
             "The topic belongs to Kafka or to the Schema Registry.",
             "Create a KafkaTopic with another `topicName`.";

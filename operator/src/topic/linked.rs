@@ -12,7 +12,25 @@ use crate::reason::Reason;
 /// Without it, a manifest that predates the link is indistinguishable from a deliberate edit.
 pub(super) const CHANGE_COPIED: &str = "kafka.barnabas.dev/change-copied-configs";
 
-/// Stalls a spec that omits or changes a copied config, or the partition count of a read-only copy.
+/// Names of the copied configs among `configs` that the spec omits, and that keep their values.
+/// `linked` is the brokers' entry. Brokers without links have none, so the status stands in for it.
+pub(super) fn kept(
+    topic: &Topic,
+    state: &TopicState,
+    configs: &Configs,
+    linked: Option<&LinkedTopic>,
+) -> Vec<String> {
+    let is_read_only = linked.is_some_and(|it| it.access != TopicAccess::Released);
+    let is_copied = |name: &String| match linked {
+        Some(linked) => linked.configs.contains_key(name),
+        None => topic.has_adopted(state) && topic.copied_configs.contains(name),
+    };
+    let omitted = configs.keys().filter(|name| !topic.configs.contains_key(*name));
+    let kept = omitted.filter(|it| is_copied(it) && (is_read_only || !is_annotated(topic, it)));
+    kept.cloned().collect()
+}
+
+/// Stalls a spec that changes a copied config, or the partition count of a read-only copy.
 pub(super) fn conflict(
     topic: &Topic,
     state: &TopicState,
@@ -20,11 +38,10 @@ pub(super) fn conflict(
     linked: &LinkedTopic,
 ) -> Option<TopicStep> {
     let (link, is_read_only) = (&linked.link, linked.access != TopicAccess::Released);
-    let allowed = topic.resource.annotations().get(CHANGE_COPIED).filter(|_| !is_read_only);
     let conflicting = configs.iter().filter(|&(name, current)| {
         let Some(copied) = linked.configs.get(name) else { return false };
-        topic.configs.get(name).is_none_or(|desired| desired != current && desired != copied)
-            && !allowed.is_some_and(|all| all.split(',').any(|it| it.trim() == name.as_str()))
+        topic.configs.get(name).is_some_and(|desired| desired != current && desired != copied)
+            && (is_read_only || !is_annotated(topic, name))
     });
     let lines: Vec<String> = conflicting.map(|(name, it)| format!("{name}: {it:?}")).collect();
     let count = state.count();
@@ -32,8 +49,8 @@ pub(super) fn conflict(
         let lines = lines.join(", ");
         let message = format!(
             "cluster link {link} copied configs that the spec would change. To change them after \
-             the cut-over, list their names in the annotation {CHANGE_COPIED}. To keep them, put \
-             these lines in spec.config: {lines}"
+             the cut-over, list their names in the annotation {CHANGE_COPIED}. To keep them, \
+             remove them from spec.config, or use the copied values: {lines}"
         );
         (Reason::ConfigsNotInSpec, message)
     } else if is_read_only && topic.partitions.is_some_and(|desired| desired != count) {
@@ -46,4 +63,9 @@ pub(super) fn conflict(
         return None;
     };
     Some(TopicStep::Stall { reason, message })
+}
+
+fn is_annotated(topic: &Topic, name: &str) -> bool {
+    let names = topic.resource.annotations().get(CHANGE_COPIED);
+    names.is_some_and(|all| all.split(',').any(|it| it.trim() == name))
 }

@@ -230,6 +230,10 @@ fn change(
     if let Some(step) = link.and_then(|it| linked::conflict(topic, state, configs, it)) {
         return step;
     }
+    let mut managed = configs.clone();
+    for name in linked::kept(topic, state, configs, link) {
+        managed.remove(&name);
+    }
     let current = state.count();
     if let Some(partitions) = topic.partitions.filter(|partitions| *partitions < current) {
         return stall(
@@ -240,7 +244,7 @@ fn change(
             ),
         );
     }
-    if let Some(step) = not_in_spec(topic, state, configs) {
+    if let Some(step) = not_in_spec(topic, state, &managed) {
         return step;
     }
     let eligible = match eligible_brokers(topic, observed) {
@@ -262,7 +266,7 @@ fn change(
         return TopicStep::Wait { reason: Reason::WaitingForBrokers, message };
     }
     let in_progress = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
-    let mut configs = config_change(&topic.configs, configs, in_progress || misplaced > 0);
+    let mut configs = config_change(&topic.configs, &managed, in_progress || misplaced > 0);
     // A higher minimum would stop producers until the missing replicas are in sync.
     let catching_up = settled.iter().any(|p| p.replicas.iter().any(|id| !p.isr.contains(id)));
     let deferred = (catching_up || misplaced > 0) && defer_min_isr(&mut configs, state);

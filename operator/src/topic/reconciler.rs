@@ -171,6 +171,7 @@ impl TopicReconciler {
         let mut topic = validate(resource);
         if let Some(written) = resource.uid().and_then(|uid| self.written.get(&uid)) {
             topic.adopted.clone_from(&written.topic_id);
+            topic.copied_configs.clone_from(&written.copied_configs);
         }
         topic
     }

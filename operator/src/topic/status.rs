@@ -5,6 +5,7 @@ use std::time::Duration;
 use barnabas_crds::KafkaTopicStatus;
 use jiff::Timestamp;
 
+use super::linked;
 use super::observe::ObservedTopics;
 use super::plan::only_moves;
 use super::step::TopicStep;
@@ -19,6 +20,7 @@ pub(super) fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTo
     let mut status = topic.resource.status.clone().unwrap_or_default();
     // The cached resource may lag behind the last write.
     status.topic_id.clone_from(&topic.adopted);
+    status.copied_configs.clone_from(&topic.copied_configs);
     with_conditions(status, topic, health, now)
 }
 
@@ -82,12 +84,24 @@ pub(super) fn status(
     let status = KafkaTopicStatus {
         topic_name: Some(topic.name.clone()),
         topic_id,
+        copied_configs: copied_configs(topic, state, observed),
         partitions: state.map(TopicState::count),
         replicas: state.map(TopicState::replicas),
         under_replicated: state.map(|state| state.count_of(Partition::under_replicated)),
         ..KafkaTopicStatus::default()
     };
     with_conditions(status, topic, &health, now)
+}
+
+fn copied_configs(
+    topic: &Topic,
+    state: Option<&TopicState>,
+    observed: &ObservedTopics,
+) -> Vec<String> {
+    let (Some(state), Some(Ok(configs))) = (state, observed.configs.get(&topic.name)) else {
+        return topic.copied_configs.clone();
+    };
+    linked::kept(topic, state, configs, observed.linked.get(&topic.name))
 }
 
 /// Whether an adopted topic with an unchanged spec could not be observed because of a transient

@@ -32,6 +32,8 @@ pub(super) struct Topic {
     pub intent: Intent,
     /// The ID of the adopted topic.
     pub adopted: Option<String>,
+    /// `status.copiedConfigs`.
+    pub copied_configs: Vec<String>,
 }
 
 /// The desired lifecycle state of a topic.
@@ -94,6 +96,7 @@ pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
         configs: configs(resource),
         intent,
         adopted: resource.status.as_ref().and_then(|status| status.topic_id.clone()),
+        copied_configs: resource.status.iter().flat_map(|it| it.copied_configs.clone()).collect(),
     }
 }
 

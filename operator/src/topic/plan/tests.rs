@@ -548,25 +548,45 @@ fn assigns_no_replicas_to_drained_broker() {
     assert!(matches!(plan(&topic(&spec), &found), TopicStep::Stall { .. }));
 }
 
+/// A topic with three partitions, all of whose configs a link has copied.
+pub(crate) fn copied(access: TopicAccess, configs: &[(&str, &str)]) -> ObservedTopics {
+    let mut found = observed(3, configs);
+    let configs = found.configs["orders"].clone().unwrap();
+    let linked = LinkedTopic { access, configs, ..LinkedTopic::default() };
+    found.linked.insert("orders".to_owned(), linked);
+    found
+}
+
 #[test]
-fn keeps_what_link_has_copied() {
-    for (access, partitions, config, advice) in [
-        (TopicAccess::Mirroring, 3, ("segment.ms", "5"), Some(r#"segment.ms: "5""#)),
-        (TopicAccess::Released, 3, ("segment.ms", "5"), Some(r#"segment.ms: "5""#)),
-        (TopicAccess::Mirroring, 3, ("retention.ms", "-1"), Some(r#"retention.ms: "-1""#)),
-        (TopicAccess::Mirroring, 2, ("retention.ms", "1000"), Some("partitions: 2")),
-        (TopicAccess::Released, 3, ("retention.ms", "-1"), Some(r#"retention.ms: "-1""#)),
-        (TopicAccess::Released, 2, ("retention.ms", "1000"), None),
+fn stalls_spec_that_changes_what_link_has_copied() {
+    for (access, partitions, retention, advice) in [
+        (TopicAccess::Mirroring, 3, "-1", Some(r#"retention.ms: "-1""#)),
+        (TopicAccess::Mirroring, 4, "1000", Some("partitions: 3")),
+        (TopicAccess::Released, 3, "-1", Some(r#"retention.ms: "-1""#)),
+        (TopicAccess::Released, 4, "1000", None),
     ] {
-        let mut found = observed(partitions, &[config]);
-        let configs = found.configs["orders"].clone().unwrap();
-        let linked = LinkedTopic { access, configs, ..LinkedTopic::default() };
-        found.linked.insert("orders".to_owned(), linked);
-        match (plan(&topic(&spec()), &found), advice) {
+        let topic = Topic { partitions: Some(partitions), ..topic(&spec()) };
+        match (plan(&topic, &copied(access, &[("retention.ms", retention)])), advice) {
             (TopicStep::Stall { message, .. }, Some(it)) => assert!(message.contains(it), "{it}"),
             (TopicStep::Change { .. }, None) => {}
             other => panic!("{other:?}"),
         }
+    }
+}
+
+#[test]
+fn leaves_copied_config_alone_if_spec_omits_it() {
+    for access in [TopicAccess::Mirroring, TopicAccess::Sealing, TopicAccess::Released] {
+        let mut found = copied(access, &[("retention.ms", "1000"), ("segment.ms", "5")]);
+        let (new, adopted) = (validate(&resource(&spec())), topic(&spec()));
+        assert_eq!(plan(&new, &found), TopicStep::Nothing);
+        assert_eq!(plan(&adopted, &found), TopicStep::Nothing);
+
+        let configs = found.configs.get_mut("orders").unwrap().as_mut().unwrap();
+        configs.insert("flush.ms".to_owned(), "9".to_owned());
+        assert!(matches!(plan(&new, &found), TopicStep::Stall { .. }));
+        let TopicStep::Change { configs, .. } = plan(&adopted, &found) else { panic!() };
+        assert_eq!(configs, ConfigChange::from([("flush.ms".to_owned(), None)]));
     }
 }
 
@@ -577,12 +597,13 @@ fn changes_copied_config_only_if_annotated_and_released() {
         (TopicAccess::Released, "local.retention.ms", false),
         (TopicAccess::Released, "segment.ms, retention.ms", true),
     ] {
-        let (mut topic, mut found) = (topic(&spec()), observed(3, &[("retention.ms", "-1")]));
-        let annotation = (crate::topic::linked::CHANGE_COPIED.to_owned(), names.to_owned());
-        Arc::make_mut(&mut topic.resource).metadata.annotations = Some([annotation].into());
-        let configs = found.configs["orders"].clone().unwrap();
-        let linked = LinkedTopic { access, configs, ..LinkedTopic::default() };
-        found.linked.insert("orders".to_owned(), linked);
-        assert_eq!(matches!(plan(&topic, &found), TopicStep::Change { .. }), is_changed, "{names}");
+        // One spec has another value, and one omits the config.
+        for spec in [spec(), json!({"clusterRef": {"name": "events"}})] {
+            let mut topic = topic(&spec);
+            let annotation = (crate::topic::linked::CHANGE_COPIED.to_owned(), names.to_owned());
+            Arc::make_mut(&mut topic.resource).metadata.annotations = Some([annotation].into());
+            let step = plan(&topic, &copied(access, &[("retention.ms", "-1")]));
+            assert_eq!(matches!(step, TopicStep::Change { .. }), is_changed, "{names} {spec}");
+        }
     }
 }

@@ -1,13 +1,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use barnabas_metadata::link::TopicAccess;
 use barnabas_wire::ErrorCode;
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::super::observe::ObservedTopics;
 use super::super::plan::plan;
-use super::super::plan::tests::{observed, resource};
+use super::super::plan::tests::{copied, observed, resource};
 use super::super::step::TopicStep;
 use super::super::validate::{Topic, validate};
 use super::status;
@@ -141,4 +142,23 @@ fn reports_progress_while_adding_partitions() {
     assert_eq!((ready.status.as_str(), ready.reason.as_str()), ("False", "Changing"));
     assert_eq!(ready.message, "adding partitions: 9900 of 30000 created");
     assert_eq!((status.partitions, status.topic_id.is_some()), (Some(9_900), true));
+}
+
+#[test]
+fn remembers_copied_configs_for_brokers_without_links() {
+    let mut stored = resource(&json!({"clusterRef": {"name": "events"}}));
+    let configs = [("retention.ms", "-1")];
+    for found in [
+        copied(TopicAccess::Released, &configs),
+        ObservedTopics::default(),
+        observed(3, &configs),
+        observed(3, &configs),
+    ] {
+        let topic = validate(&stored);
+        let step = plan(&topic, &found);
+        assert!(step == TopicStep::Nothing || found.topics.is_empty(), "{step:?}");
+        let status = status(&topic, &found, &step, Timestamp::UNIX_EPOCH);
+        assert_eq!(status.copied_configs, ["retention.ms"]);
+        Arc::make_mut(&mut stored).status = Some(status);
+    }
 }
