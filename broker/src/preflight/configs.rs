@@ -75,6 +75,7 @@ pub(super) fn check_static(report: &mut Report, settings: &Settings) {
     }
     for (name, value) in settings.values() {
         check_variables(report, name, value);
+        check_client_auth(report, name, value);
         let Ok(definition) = find(Scope::Broker, name) else { continue };
         if definition.is_default(value) {
             continue;
@@ -124,6 +125,7 @@ pub(super) fn check_stored(report: &mut Report, image: &Image, node_id: i32, liv
         let entity = if resource.name.is_empty() { "default" } else { resource.name.as_str() };
         let entity = format!("{} {entity}", scope.name());
         for (name, value) in configs.iter() {
+            check_client_auth(report, name, value);
             if let Some(affected) = check_override(report, scope, name, value, live) {
                 affected.push(entity.clone());
             }
@@ -180,6 +182,16 @@ fn check_override<'a>(
         return Some(report.block(Category::Config, name, message));
     }
     check_variables(report, name, &value)
+}
+
+/// Only a handshake shows a client's certificate.
+fn check_client_auth(report: &mut Report, name: &str, value: &str) {
+    if name.ends_with("ssl.client.auth") && !value.trim().eq_ignore_ascii_case("none") {
+        let message = "client certificates were not checked. Barnabas rejects some that Java \
+                       accepts, such as X.509 version 1. Compare yours with the certificate table \
+                       in docs/standalone/differences.md, and reissue them first";
+        report.warn(Category::Config, name, message);
+    }
 }
 
 /// Finds `${provider:key}`, which Barnabas would use literally, for example as a password.

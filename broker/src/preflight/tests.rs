@@ -90,6 +90,24 @@ fn hides_key_pasted_without_backslashes() {
 }
 
 #[test]
+fn warns_of_client_certificates() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let properties = "ssl.client.auth=requested\nlistener.name.a.ssl.client.auth=required\n\
+                      listener.name.b.ssl.client.auth=none\n";
+    std::fs::write(file.path(), properties).unwrap();
+    let settings =
+        Settings::collecting(UnknownConfigPolicy::Reject).with_file(file.path()).unwrap();
+    let expected =
+        ["warning config listener.name.a.ssl.client.auth: ", "warning config ssl.client.auth: "];
+    assert_eq!(findings(|it| configs::check_static(it, &settings)), expected);
+
+    let dynamic = config(ConfigResource::broker(1), "listener.name.a.ssl.client.auth", "required");
+    let found =
+        findings(|it| configs::check_stored(it, &image(&[dynamic]), 1, &LiveConfig::default()));
+    assert!(found.iter().any(|it| it == expected[0]), "{found:?}");
+}
+
+#[test]
 fn reports_dynamic_configs_that_would_not_apply() {
     let image = image(&[
         config(ConfigResource::default_broker(), "metric.reporters", "com.example.Reporter"),
