@@ -217,6 +217,22 @@ impl Checkpoints {
         Ok(())
     }
 
+    /// Whether the last attempt to write a file failed.
+    pub(super) fn has_unwritten(&self) -> bool {
+        let mut state = self.state();
+        KINDS.into_iter().any(|kind| state.file_mut(kind).unwritten)
+    }
+
+    /// Repeats a failed [`Checkpoints::purge`]. To be called after a deletion has freed space.
+    pub(super) fn retry_purge(&self) {
+        if self.has_unwritten()
+            && let Err(error) = self.purge()
+        {
+            // The periodic checkpoint reports a lasting failure.
+            tracing::debug!(dir = %self.dir.display(), %error, "failed to write checkpoints");
+        }
+    }
+
     /// Removes a partition from all files before a new log reuses its name. Stale offsets would
     /// make recovery trust or drop records of the new log.
     pub(super) fn remove_durably(&self, partition: &TopicPartition) -> Result<(), DiskError> {

@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_runtime::Unpoisoned;
 
+use crate::checkpoints::Checkpoints;
+
 /// A log pending deletion.
 pub(super) trait Delete: Debug + Send + Sync {
     fn delete(&self);
@@ -21,11 +23,12 @@ pub(super) struct Deletions {
 }
 
 impl Deletions {
-    pub(super) fn drain(&self) {
+    pub(super) fn drain(&self, checkpoints: &Checkpoints) {
         loop {
             let next = self.logs().pop_front();
             if let Some(log) = next {
                 log.delete();
+                checkpoints.retry_purge();
                 continue;
             }
             self.is_busy.store(false, Ordering::SeqCst);

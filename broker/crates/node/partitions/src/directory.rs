@@ -51,7 +51,7 @@ pub struct LogDir {
     has_shutdown_marker: Mutex<bool>,
     /// Partition directories found at startup and not yet opened.
     discovered: Mutex<FoundPartitions>,
-    pub(super) checkpoints: Checkpoints,
+    pub(super) checkpoints: Arc<Checkpoints>,
     pub(super) deletions: Arc<Deletions>,
     flushes: Mutex<Flushes>,
     pub(super) wake: Notify,
@@ -103,7 +103,7 @@ impl LogDir {
         let lock = lock_directory(disk.as_ref(), path)?;
         let clean_shutdown = CleanShutdown::load(disk.as_ref(), path)?;
         let discovered = list_partitions(disk.as_ref(), path)?;
-        let checkpoints = Checkpoints::load(Arc::clone(&disk), path)?;
+        let checkpoints = Arc::new(Checkpoints::load(Arc::clone(&disk), path)?);
         let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
         Ok(Self {
             threads: DiskThreads::start(&name, threads).map_err(OpenDirError::Threads)?,
@@ -216,11 +216,12 @@ impl LogDir {
             tracing::error!(%error, "failed to remove an obsolete directory");
             return self.handle_disk_error(&error);
         }
-        let disk = Arc::clone(&self.disk);
+        let (disk, checkpoints) = (Arc::clone(&self.disk), Arc::clone(&self.checkpoints));
         let removed = self.threads.submit(move || {
             if let Err(error) = disk.remove_dir(&target) {
                 tracing::error!(%error, "failed to remove an obsolete directory");
             }
+            checkpoints.retry_purge();
         });
         if removed.is_err() {
             tracing::warn!(dir = %path.display(), "directory removal deferred until restart");
@@ -374,8 +375,8 @@ impl LogDir {
         if self.deletions.logs().is_empty() || self.deletions.is_busy.swap(true, Ordering::SeqCst) {
             return;
         }
-        let deletions = Arc::clone(&self.deletions);
-        if self.background.submit(move || deletions.drain()).is_err() {
+        let (deletions, checkpoints) = (Arc::clone(&self.deletions), Arc::clone(&self.checkpoints));
+        if self.background.submit(move || deletions.drain(&checkpoints)).is_err() {
             self.deletions.is_busy.store(false, Ordering::SeqCst);
         }
     }

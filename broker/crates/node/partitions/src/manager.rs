@@ -285,6 +285,10 @@ impl Partitions {
                     tracing::error!(%error, "failed to remove a future replica");
                 }
             }
+            // A stray frees no space, and its entries without a directory would look like a loss.
+            if dir.checkpoints.has_unwritten() {
+                continue;
+            }
             let strays = dir.unclaimed();
             for partition in strays.keys() {
                 dir.checkpoints.remove(partition);

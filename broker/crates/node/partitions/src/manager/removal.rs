@@ -9,6 +9,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::TopicPartition;
@@ -76,21 +77,20 @@ impl Partitions {
     }
 }
 
-/// Writes the checkpoint files that still list removed partitions. After a failure the periodic
-/// checkpoint retries: deleting a topic must free space on a full volume.
+/// Writes the checkpoint files that still list removed partitions. A failure stops no deletion,
+/// which must free space on a full volume. Each deleted log then retries the write.
 pub(super) async fn purge_checkpoints(dir: &Arc<LogDir>) {
-    if dir.is_offline() || !dir.checkpoints.has_stale() {
-        return;
-    }
-    let at = Arc::clone(dir);
-    match dir.threads.run(move || at.checkpoints.purge()).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => {
+    while !dir.is_offline() && dir.checkpoints.has_stale() {
+        let at = Arc::clone(dir);
+        let Ok(purged) = dir.threads.run(move || at.checkpoints.purge()).await else {
+            // The thread pool's queue is full; let it drain.
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            continue;
+        };
+        if let Err(error) = purged {
             tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
             dir.handle_disk_error(&error);
         }
-        Err(error) => {
-            tracing::warn!(dir = %dir.path.display(), %error, "deferred writing checkpoints");
-        }
+        return;
     }
 }

@@ -1,5 +1,7 @@
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{Delta, Provenance};
@@ -145,6 +147,29 @@ async fn topic_deletion_clears_all_checkpoints() {
     partitions.dirs()[1].checkpoints.set_recovery_point(&TopicPartition::new("t", 0), 5).unwrap();
     delete(&partitions, &image).await;
     assert_new_log_opens(&disk, CrashKind::Power, 0).await;
+}
+
+#[tokio::test]
+async fn deletion_on_full_volume_clears_checkpoints_with_freed_space() {
+    let (disk, partitions, image) = running().await;
+    disk.limit_volume(Path::new("/data"), 1 << 20, 0);
+    delete(&partitions, &image).await;
+    let dir = &partitions.dirs()[0];
+    while dir.deletions.is_busy.load(Ordering::SeqCst) {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    disk.unlimit_volumes();
+    assert_new_log_opens(&disk, CrashKind::Power, 0).await;
+}
+
+#[tokio::test]
+async fn stray_on_full_volume_reports_no_loss() {
+    let disk = killed().await;
+    let partitions = start(&disk);
+    disk.limit_volume(Path::new("/data"), 1 << 20, 0);
+    register(&partitions).await;
+    disk.unlimit_volumes();
+    assert_new_log_opens(&disk, CrashKind::Kill, 0).await;
 }
 
 #[tokio::test]
