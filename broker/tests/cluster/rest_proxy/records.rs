@@ -48,25 +48,28 @@ fn round_trips_every_format() {
     fixture.create_topic("refunds", 1);
     resolves_ids_by_context_header_and_record_name(&fixture.http.format("avro"));
     fixture.create_topic("fees", 1);
-    uses_only_contexts_that_name_the_topic(&fixture.http.format("avro"));
+    uses_only_contexts_that_name_topic_or_record(&fixture.http.format("avro"));
 }
 
 /// Each context's schema 1 fits the record, as does [`AVRO`] in the default context.
-fn uses_only_contexts_that_name_the_topic(http: &Http) {
+fn uses_only_contexts_that_name_topic_or_record(http: &Http) {
     let schema = AVRO.replace("id", "fee");
     for (subject, field) in [
-        (":.a:Order", "id"),
-        (":.b:fees-eu-Order", "id"),
-        (":.c:fees-archive", "id"),
-        (":.d:fees-Order", "fee"),
+        (":.a:fees-eu-Order", Some("id")),
+        (":.b:fees-archive", Some("id")),
+        (":.c:Order", None),
+        (":.d:fees-Order", Some("fee")),
     ] {
         // The broker that registers a schema knows it at once.
         let (http, data) = (http.via(0), json!({"fee": 7}));
         let value = json!({"type": "AVRO", "subject": subject, "schema": schema, "data": data});
         let path = format!("/v3/clusters/{CLUSTER}/topics/fees/records");
         assert_eq!(http.post(&path, &json!({"value": value})).ok()["value"]["schema_id"], 1);
-        let read = http.get("/topics/fees/partitions/0/records?timeout=20000&offset=0").ok();
-        assert_eq!(read[0]["value"][field], 7, "{subject}");
+        let read = http.get("/topics/fees/partitions/0/records?timeout=20000&offset=0");
+        match field {
+            Some(field) => assert_eq!(read.ok()[0]["value"][field], 7, "{subject}"),
+            None => read.assert_error(42207),
+        }
     }
 }
 

@@ -134,8 +134,9 @@ impl<'a> Decoder<'a> {
         found.unwrap_or_else(|| Err(undecodable(framing::FramingError)))
     }
 
-    /// The subjects of `TopicRecordNameStrategy` that have `id`, if `own` lacks it and they are
-    /// not only in the default context.
+    /// The subjects to try if `own` lacks `id`, and a record name strategy has registered it in
+    /// another context. A subject that names the topic settles the context. One that names only the
+    /// record could belong to any topic, so it competes with the default context's schema.
     async fn record_subjects(
         &mut self,
         own: &str,
@@ -147,41 +148,57 @@ impl<'a> Decoder<'a> {
         let entries = if let Some(entries) = self.named.get(&key) {
             entries.clone()
         } else {
-            let mut entries = self.named_after_topic(own, number)?;
-            if entries.is_empty() {
-                // Refreshes the image. The caller repeats the lookup and reports its error.
-                let _ = self.schema(own, id).await;
-                entries = self.named_after_topic(own, number)?;
-            }
+            // Refreshes the image. The caller repeats the lookup and reports its error.
+            let _ = self.schema(own, id).await;
+            let entries = self.record_candidates(own, number)?;
             if self.named.len() < CACHED_SCHEMAS_MAX {
                 self.named.insert(key, entries.clone());
             }
             entries
         };
-        let (topic, mut names) = (subject::topic(own), Vec::new());
+        let (mut of_topic, mut of_record) = (Vec::new(), Vec::new());
         for entry in entries {
             self.ctx.cpu.admit(UNKNOWN_BYTES).await;
             let name = self.ctx.schema(&entry).ok().and_then(|it| it.record_name_of(payload));
-            if name.is_some_and(|it| subject::split(&entry.subject).1 == format!("{topic}-{it}")) {
-                names.push(String::from(&*entry.subject));
-            }
-            if names.len() > ALTERNATIVES_MAX {
-                return Err(ambiguous());
-            }
+            let (Some(name), image) = (name, self.ctx.registry()?.image()) else { continue };
+            let context = subject::context(&entry.subject);
+            let registered = |name: &str| {
+                let name = subject::join(context, name);
+                image.version_with_id(&name, number).is_some().then_some(name)
+            };
+            of_topic.extend(registered(&format!("{}-{name}", subject::topic(own))));
+            let default = image.by_id(subject::DEFAULT_CONTEXT, number).first();
+            let competes = context != subject::DEFAULT_CONTEXT
+                && default.is_some_and(|it| may_differ(it, &entry))
+                && image.resolve_alias(own) == own;
+            of_record.extend(registered(&name).filter(|_| competes));
         }
-        Ok(names)
+        if !of_record.is_empty() {
+            of_record.push(own.to_owned());
+        }
+        let names = if of_topic.is_empty() { of_record } else { of_topic };
+        if names.len() > ALTERNATIVES_MAX { Err(ambiguous()) } else { Ok(names) }
     }
 
-    fn named_after_topic(&self, own: &str, id: i32) -> Result<Vec<Arc<Entry>>> {
+    /// The schema `id` of each context in which a record name strategy may have registered it.
+    /// Empty if `own` has the id, an alias selects another context, or only the default has it.
+    fn record_candidates(&self, own: &str, id: i32) -> Result<Vec<Arc<Entry>>> {
         let image = self.ctx.registry()?.image();
-        if image.version_using(own, SchemaId::Id(id)).is_some() {
+        let is_default = |name: &str| subject::context(name) == subject::DEFAULT_CONTEXT;
+        if image.version_using(own, SchemaId::Id(id)).is_some()
+            || !is_default(&image.resolve_alias(own))
+        {
             return Ok(Vec::new());
         }
-        let mut entries = image.named_after_topic(own, id);
-        if entries.iter().all(|it| subject::context(&it.subject) == subject::DEFAULT_CONTEXT) {
+        let may_name_record = |name: &str| subject::topic(name) == subject::split(name).1;
+        let found = image.contexts().filter_map(|context| {
+            image.by_id(context, id).iter().find(|it| may_name_record(&it.subject)).cloned()
+        });
+        let mut entries: Vec<Arc<Entry>> = found.collect();
+        if entries.iter().all(|it| is_default(&it.subject)) {
             entries.clear();
         }
-        Ok(entries.into_iter().cloned().collect())
+        Ok(entries)
     }
 
     /// The subject's names in further contexts, where `id` may stand for a different schema.
@@ -195,10 +212,8 @@ impl<'a> Decoder<'a> {
         let target = image.resolve_alias(subject);
         let mut entries =
             image.search_path(&target).filter_map(|it| image.version_with_id(&it, id));
-        let first = entries.next().map(|it| &it.content);
-        // Equal references resolve within each context.
-        let others =
-            entries.filter(|it| Some(&it.content) != first || !it.content.references.is_empty());
+        let first = entries.next();
+        let others = entries.filter(|it| first.is_some_and(|first| may_differ(first, it)));
         let names: Vec<_> = others.map(|it| String::from(&*it.subject)).collect();
         if names.len() > ALTERNATIVES_MAX {
             return Err(ambiguous());
@@ -244,9 +259,15 @@ fn undecodable(cause: impl Display) -> ApiError {
 
 fn ambiguous() -> ApiError {
     undecodable(
-        "the schema is ambiguous: several contexts have this subject and id, or the header \
-         contradicts the prefix",
+        "the schema is ambiguous: several contexts have this id and no alias of the topic's \
+         subject selects one, or the header contradicts the prefix",
     )
+}
+
+/// Whether the schemas of two contexts can decode the same data differently. Equal references
+/// resolve within each context.
+fn may_differ(a: &Entry, b: &Entry) -> bool {
+    a.content != b.content || !a.content.references.is_empty()
 }
 
 /// Combines two attempts to decode the same data. No further attempt can fix the outer error.
