@@ -289,8 +289,8 @@ pub struct KafkaConnectStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// The workers' conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
-    /// true.
+    /// The workers' conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning`
+    /// only while true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,

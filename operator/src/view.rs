@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use barnabas_crds::cluster::{Extensions, HttpApi, Listener, NetworkPolicyMode};
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use barnabas_metadata::config::{Scope, find};
 use kube::api::ObjectMeta;
 use kube::core::NamespaceResourceScope;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -19,6 +20,9 @@ use crate::connections::Connections;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
 use crate::served::{Pools, Served, TopicDefaults, requested_pools};
+
+/// The broker config behind [`ClusterView::position_topics`].
+pub(crate) const POSITION_TOPICS: &str = "barnabas.backup.position.topics";
 
 /// The watch cache of KafkaClusters.
 #[derive(Clone)]
@@ -114,6 +118,21 @@ impl ClusterView {
     /// Whether a bucket is in use or requested.
     pub(crate) fn has_bucket(&self) -> bool {
         self.served.admitted.has_bucket || self.resource.spec.tiered_storage.is_some()
+    }
+
+    /// The parts of names by which backups recognize the offset topics of source connectors. `None`
+    /// without backups. Follows the request, because it only leads to a warning.
+    pub(crate) fn position_topics(&self) -> Option<Vec<String>> {
+        let spec = &self.resource.spec;
+        if spec.tiered_storage.as_ref()?.backup.as_ref().is_some_and(|it| it.enabled == Some(false))
+        {
+            return None;
+        }
+        let default = || Some(find(Scope::Broker, POSITION_TOPICS).ok()?.default?.to_owned());
+        let list = spec.config.get(POSITION_TOPICS).map(ToString::to_string).or_else(default)?;
+        Some(
+            list.split(',').map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect(),
+        )
     }
 
     /// The brokers of each pool. A broker counts from the request, because additions are never

@@ -10,6 +10,7 @@ mod needs;
 mod objects;
 mod observe;
 mod pod;
+mod positions;
 mod properties;
 mod reconcile;
 mod revocation;

@@ -31,6 +31,14 @@ reasons! {
             "Add one with SCRAM or mTLS.";
     }
 
+    "KafkaConnect: Warning" {
+        OffsetTopicNotRecognized:
+            "Backups do not copy an offset topic before the records, so source connectors can \
+             skip records after a restore.",
+            "Add the topic's name to the KafkaCluster's config `barnabas.backup.position.topics`, \
+             and keep its other entries.";
+    }
+
     "KafkaConnector" {
         [Running], [Paused], Stopped:
             "The connector and its tasks are in the requested state.";

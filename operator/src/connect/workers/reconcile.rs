@@ -21,7 +21,7 @@ use super::pod::{Pods, TEMPLATE, lacks_cp, needs_image_volumes, template_fingerp
 use super::revocation::{self, replicas};
 use super::roll::{Restart, RollMember, next_restart};
 use super::tenancy::{self, Request};
-use super::{files, status};
+use super::{files, positions, status};
 use crate::condition::Health;
 use crate::connect::context::{Context, Stores};
 use crate::connect::owned::{Parent, failure};
@@ -32,7 +32,7 @@ use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
-use crate::tenant::expects_enforcement;
+use crate::tenant::{Warning, expects_enforcement, warn};
 use crate::view::ClusterView;
 
 /// Interval between reconciliations at rest, and while stalled.
@@ -123,7 +123,11 @@ impl<'a> Workers<'a> {
             self.context.hibernation(&key).filter(|_| status::may_need_kafka(&health));
         let is_busy = hibernation.is_none() && health.reconciling.is_some();
         let health = hibernation.unwrap_or(health);
-        self.report(&connect, status, &health, now).await;
+        let warning =
+            self.cluster(&key).zip(status.storage.as_ref()).and_then(|(cluster, storage)| {
+                positions::warning(&cluster, storage, &stores.members(&self.names).connectors)
+            });
+        self.report(&connect, status, &health, warning.as_slice(), now).await;
         (availability, if is_busy { IN_PROGRESS } else { RESYNC })
     }
 
@@ -408,6 +412,7 @@ impl<'a> Workers<'a> {
         connect: &KafkaConnect,
         mut status: KafkaConnectStatus,
         health: &Health,
+        warnings: &[Warning],
         now: Timestamp,
     ) {
         let before = connect.status.clone().unwrap_or_default();
@@ -415,6 +420,7 @@ impl<'a> Workers<'a> {
         status.observed_generation = connect.metadata.generation;
         let health = &health.with_grace(&before.conditions, now);
         status.conditions = health.conditions(&before.conditions, status.observed_generation, now);
+        warn(&mut status.conditions, warnings, &before.conditions, now);
         if status == before {
             return;
         }
