@@ -6,6 +6,7 @@
 
 mod desired;
 mod findings;
+mod gate;
 mod guard;
 mod jobs;
 mod lag;

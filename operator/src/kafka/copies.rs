@@ -45,8 +45,12 @@ pub(crate) struct MirrorTarget {
     pub existing_before: Option<Arc<BTreeSet<String>>>,
     /// The log start offsets of the partitions that were unread in the previous measurement.
     pub unread_before: BTreeMap<Partition, i64>,
-    /// Whether the mirror has tasks although its source was never measured.
+    /// Whether the mirror has tasks although its source was not measured.
     pub has_started_unchecked: bool,
+    /// The topics of KafkaTopics, which would revert a change.
+    pub managed: BTreeSet<String>,
+    /// Whether to raise the inherited retention of any copy that keeps less than its source.
+    pub repairs: bool,
 }
 
 /// The target's topics, compared with the source's.
@@ -109,20 +113,35 @@ impl MirrorTarget {
             Box::pin(self.complete(names, &given)).await?;
         }
         if self.has_started_unchecked {
-            Box::pin(self.protect(source, present.clone())).await?;
+            Box::pin(self.protect(Some(source), present.clone())).await?;
         }
         for names in missing.chunks(TOPICS_PER_REQUEST) {
             Box::pin(self.create(source, names, counts)).await?;
         }
-        for names in present.chunks(TOPICS_PER_REQUEST) {
+        Box::pin(self.compare(source, &present, &mut copies)).await?;
+        Ok(copies)
+    }
+
+    /// Also repairs the copies that MirrorMaker created while no measurement was watching.
+    async fn compare(
+        &self,
+        source: &Client,
+        topics: &[String],
+        copies: &mut Copies,
+    ) -> Result<(), Error> {
+        let mut lacking = Vec::new();
+        for names in topics.chunks(TOPICS_PER_REQUEST) {
             let keys = Some(RETENTION.map(str::to_owned).to_vec());
             let given = describe(source, names, keys.as_deref()).await?;
             let own = describe(&self.admin.client, names, keys.as_deref()).await?;
             for ((name, given), own) in names.iter().zip(given).zip(own) {
-                copies.compare(name, &given, &own);
+                let lacks_configs = copies.compare(name, &given, &own);
+                if lacks_configs && self.repairs && !given.effective.is_empty() {
+                    lacking.push(name.clone());
+                }
             }
         }
-        Ok(copies)
+        Box::pin(self.protect(Some(source), lacking)).await
     }
 
     /// A topic that is rejected, or whose configs are unknown, is left to MirrorMaker and compared
@@ -159,19 +178,19 @@ impl MirrorTarget {
     /// Raises the inherited limits of topics that MirrorMaker may have created before any check.
     pub(super) async fn protect(
         &self,
-        source: &Client,
+        mut source: Option<&Client>,
         mut topics: Vec<String>,
     ) -> Result<(), Error> {
         topics.retain(|it| {
             self.filter.selects(it) && (self.may_compare)(it) && (self.may_create)(it)
         });
-        let mut responds = true;
+        topics.retain(|it| !self.managed.contains(it));
         for names in topics.chunks(TOPICS_PER_REQUEST) {
             let mut given = Vec::new();
-            if responds {
-                let described = timeout(SOURCE_TIMEOUT, describe(source, names, None)).await;
+            if let Some(client) = source {
+                let described = timeout(SOURCE_TIMEOUT, describe(client, names, None)).await;
                 given = described.ok().and_then(Result::ok).unwrap_or_default();
-                responds = !given.is_empty();
+                source = source.filter(|_| !given.is_empty());
             }
             given.resize_with(names.len(), Described::default);
             let given: Vec<_> = given.into_iter().map(Described::without_policy).collect();
@@ -198,17 +217,20 @@ impl MirrorTarget {
 }
 
 impl Copies {
-    fn compare(&mut self, topic: &str, source: &Described, target: &Described) {
+    /// Returns whether the topic counts as [`Self::configs_not_copied`].
+    fn compare(&mut self, topic: &str, source: &Described, target: &Described) -> bool {
         let mut unlimited = target.effective.clone();
         for name in target.overrides.keys().filter(|it| it.starts_with("retention.")) {
             unlimited.insert(name.clone(), "-1".to_owned());
         }
         let found = shortfalls(&source.effective, &target.effective).join("; ");
-        if !shortfalls(&source.effective, &unlimited).is_empty() {
+        let lacks_configs = !shortfalls(&source.effective, &unlimited).is_empty();
+        if lacks_configs {
             self.configs_not_copied.add(topic, &found);
         } else if !found.is_empty() {
             self.shorter_retention.add(topic, &found);
         }
+        lacks_configs
     }
 }
 
@@ -278,6 +300,8 @@ async fn describe(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fake::FakeKafka;
+    use crate::fake::broker::FakeBroker;
 
     fn configs(text: &str) -> TopicConfigs {
         let pairs = text.split_whitespace().filter_map(|it| it.split_once('='));
@@ -287,6 +311,38 @@ mod tests {
     fn topic(inherited: &str, own: &str) -> Described {
         let effective = configs(&format!("{inherited} {own}"));
         Described { effective, overrides: configs(own), ..Described::default() }
+    }
+
+    /// The target has no earlier measurement, as after a restart of the operator.
+    #[tokio::test(start_paused = true)]
+    async fn raises_inherited_retention_of_unmanaged_copies() {
+        let names = ["history", "managed", "unknown"].map(str::to_owned);
+        let inherited =
+            |ms: &str| configs(&format!("{POLICY}=delete retention.bytes=-1 retention.ms={ms}"));
+        for (repairs, expected) in [(true, ["20", "9", "9"]), (false, ["9"; 3])] {
+            let (source, kafka) = (FakeKafka::default(), FakeKafka::default());
+            source.state().groups.extend(names[..2].iter().map(|it| (it.clone(), inherited("20"))));
+            kafka.state().groups.extend(names.clone().map(|it| (it, inherited("9"))));
+            let target = MirrorTarget {
+                admin: kafka.admin(),
+                filter: NameFilter { include: vec!["*".to_owned()], exclude: Vec::new() },
+                may_compare: Box::new(|_| true),
+                may_create: Box::new(|_| true),
+                reference_topic: String::new(),
+                replicas: -1,
+                existing_before: None,
+                unread_before: BTreeMap::new(),
+                has_started_unchecked: false,
+                managed: ["managed".to_owned()].into(),
+                repairs,
+            };
+            let retention =
+                || names.each_ref().map(|it| kafka.state().groups[it]["retention.ms"].clone());
+            target.compare(&source.admin().client, &names, &mut Copies::default()).await.unwrap();
+            assert_eq!(retention(), expected);
+            target.protect(None, names.to_vec()).await.unwrap();
+            assert_eq!(retention(), ["-1", "9", "-1"]);
+        }
     }
 
     #[test]

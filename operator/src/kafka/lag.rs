@@ -150,10 +150,14 @@ impl LagClient {
         Ok(SourceLag { cluster_id, topic_ids: topic_ids(&metadata, positions), ..lag })
     }
 
-    /// Raises the retention of these copies, even if this source does not respond. Returns whether
+    /// Raises the retention of these copies, even without a source that responds. Returns whether
     /// the target responded.
-    pub(crate) async fn protect(&self, target: &MirrorTarget, topics: Vec<String>) -> bool {
-        Box::pin(target.protect(&self.0, topics)).await.is_ok()
+    pub(crate) async fn protect(
+        source: Option<&Self>,
+        target: &MirrorTarget,
+        topics: Vec<String>,
+    ) -> bool {
+        Box::pin(target.protect(source.map(|it| &it.0), topics)).await.is_ok()
     }
 
     async fn measure(

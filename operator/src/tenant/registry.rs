@@ -144,6 +144,16 @@ impl Tenants {
         self.topics.get_or_init(|| topics.clone());
     }
 
+    /// The topics of a cluster that a KafkaTopic of any namespace has adopted.
+    pub(crate) fn managed_topics(&self, key: &ClusterKey) -> BTreeSet<String> {
+        let Some(store) = self.topics.get() else { return BTreeSet::new() };
+        let topics = store.state_filter(|topic| {
+            is_in_cluster(topic, key)
+                && topic.status.as_ref().is_some_and(|it| it.topic_id.is_some())
+        });
+        topics.iter().map(|it| it.topic_name().to_owned()).collect()
+    }
+
     /// The topics of the KafkaTopics in a cluster's own namespace.
     pub(super) fn owner_topics(&self, key: &ClusterKey) -> BTreeSet<String> {
         self.declared_topics(key, &Grants::new()).into_iter().map(|(topic, _)| topic).collect()
@@ -158,10 +168,9 @@ impl Tenants {
     ) -> BTreeSet<(String, String)> {
         let Some(store) = self.topics.get() else { return BTreeSet::new() };
         let topics = store.state_filter(|topic| {
-            let (cluster, own) = (&topic.spec.cluster_ref, topic.metadata.namespace.as_ref());
+            let own = topic.metadata.namespace.as_ref();
             let grant = own.and_then(|own| grants.get(own)?.as_ref());
-            cluster.name == key.cluster
-                && cluster.namespace.as_ref().or(own) == Some(&key.namespace)
+            is_in_cluster(topic, key)
                 && (own == Some(&key.namespace)
                     || grant.is_some_and(|it| it.allows_topic(topic.topic_name())))
         });
@@ -425,6 +434,12 @@ impl fmt::Debug for Tenants {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Tenants").finish_non_exhaustive()
     }
+}
+
+fn is_in_cluster(topic: &KafkaTopic, key: &ClusterKey) -> bool {
+    let cluster = &topic.spec.cluster_ref;
+    let namespace = cluster.namespace.as_ref().or(topic.metadata.namespace.as_ref());
+    cluster.name == key.cluster && namespace == Some(&key.namespace)
 }
 
 #[cfg(test)]

@@ -82,6 +82,8 @@ pub(super) struct LiveConnector {
     pub state: State,
     /// Whether the mirror now selects other topics.
     pub is_outdated: bool,
+    /// Whether its `gate` is closed.
+    pub is_gated: bool,
 }
 
 /// Keeps a connector from starting before the source is measured, because its first commit would
@@ -111,20 +113,25 @@ pub(super) fn await_measurement(
         Some(_) => None,
     };
     let waits = may_measure_early(mirror, status, scope) && (is_lost || waited < START_DELAY_MAX);
-    let message = "checking the source and the target's topics before the start";
-    let checking = Health::reconciling(Reason::CheckingSource, message);
+    let is_unreachable = is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX;
+    let health = if is_unreachable {
+        Health::stalled(Reason::SourceUnreachable, UNREACHABLE_MESSAGE)
+    } else {
+        let message = "checking the source and the target's topics before the start";
+        Health::reconciling(Reason::CheckingSource, message)
+    };
     if let Some(state) = idle.filter(|_| waits) {
         desired.state = state;
-        desired.unready = Some(checking);
-    } else if is_outdated && is_lost && waited < START_DELAY_MAX && desired.config.is_ok() {
-        desired.config = Err(checking.into());
-    }
-    if is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX {
-        desired.unready = Some(Health::stalled(Reason::SourceUnreachable, UNREACHABLE_MESSAGE));
+        desired.unready = Some(health);
+    } else if is_outdated && waits && was_measured(mirror, status) && desired.config.is_ok() {
+        desired.config = Err(health.into());
+    } else if is_unreachable {
+        desired.unready = Some(health);
     }
 }
 
-fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
+/// Whether the operator has measured the source at its current address.
+pub(super) fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
     status.source_address.as_ref() == Some(&mirror.spec.source.bootstrap_servers)
 }
 

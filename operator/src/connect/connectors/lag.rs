@@ -1,22 +1,23 @@
 //! Samples the lag of sink connectors and mirrors in the background.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_connect_client::{ConnectClient, Connector};
 use barnabas_crds::KafkaMirror;
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication};
+use barnabas_runtime::Unpoisoned;
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
-use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::desired::GROUP_ID;
+use super::gate;
 use super::references::Form;
 use super::values::Values;
 use crate::connect::runtime::Runtime;
@@ -31,8 +32,15 @@ const CONCURRENCY: usize = 4;
 /// A measurement, with the name of its connector.
 pub(super) type Sample = (String, BoxFuture<'static, Option<SourceLag>>);
 
-/// The topics that a mirror had copied from at its last measurement. `None` if unknown.
-type CopiedTopics = Arc<Mutex<Option<BTreeSet<String>>>>;
+/// The [`gate::value`] of each mirror whose tasks' topics are protected. Clones share the values.
+#[derive(Clone, Default)]
+pub(super) struct OpenGates(Arc<Mutex<BTreeSet<String>>>);
+
+impl OpenGates {
+    pub(super) fn values(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.0.lock().unpoisoned()
+    }
+}
 
 /// The last measurements, and the round that is running.
 #[derive(Default)]
@@ -41,8 +49,7 @@ pub(super) struct LagSampler {
     started_at: Option<Timestamp>,
     /// The connectors whose results in the running round are discarded.
     outdated: BTreeSet<String>,
-    /// By source connector.
-    pub copied: BTreeMap<String, CopiedTopics>,
+    pub open_gates: OpenGates,
     /// `None` if the measurement failed.
     pub samples: BTreeMap<String, Option<SourceLag>>,
 }
@@ -64,23 +71,6 @@ impl LagSampler {
     pub(super) fn replace(&mut self, connector: &str, sample: SourceLag) {
         self.round = JoinSet::new();
         self.samples.insert(connector.to_owned(), Some(sample));
-    }
-
-    /// Sets the source connectors of all mirrors. One that is not live has copied nothing.
-    pub(super) fn track(
-        &mut self,
-        connectors: impl Iterator<Item = String>,
-        is_live: impl Fn(&str) -> bool,
-    ) {
-        let mut known = std::mem::take(&mut self.copied);
-        for name in connectors {
-            let topics = if is_live(&name) {
-                known.remove(&name).unwrap_or_default()
-            } else {
-                Arc::new(Mutex::new(Some(BTreeSet::new())))
-            };
-            self.copied.insert(name, topics);
-        }
     }
 
     /// Takes the results of a finished round.
@@ -144,26 +134,25 @@ pub(super) fn of_mirror(
     mirror: &KafkaMirror,
     target: MirrorTarget,
     known_id: Option<String>,
-    copied: CopiedTopics,
+    open_gates: OpenGates,
     worker: &ConnectClient,
     values: &Values,
     runtime: &Runtime,
 ) -> Option<Sample> {
     let (name, worker) = (mirror.source_connector(), worker.clone());
-    let source = source_client(&mirror.spec.source, values)?;
+    let source = source_client(&mirror.spec.source, values);
     let filter: NameFilter = mirror.spec.topic_filter(&runtime.storage);
-    let connector = name.clone();
+    let (connector, gate_value) = (name.clone(), gate::value(mirror));
     let sample = async move {
-        let positions = mirror_positions(&worker, &connector).await?;
-        if target.has_started_unchecked {
-            // Each topic is changed once, so that a user or a KafkaTopic can undo the change.
-            let mut copied = copied.lock().await;
-            let topics: BTreeSet<String> = positions.keys().map(|it| it.0.clone()).collect();
-            let new = topics.difference(copied.as_ref().unwrap_or(&topics)).cloned().collect();
-            if source.protect(&target, new).await {
-                *copied = Some(topics);
-            }
+        if target.has_started_unchecked
+            && let Ok(tasks) = worker.task_configs_as::<TaskConfig>(&connector).await
+            && LagClient::protect(source.as_ref(), &target, assigned_topics(&tasks)).await
+            // The tasks can be those of an earlier spec.
+            && tasks.first().is_some_and(|it| it.gate.as_ref() == Some(&gate_value))
+        {
+            open_gates.values().insert(gate_value);
         }
+        let (source, positions) = (source?, mirror_positions(&worker, &connector).await?);
         let later = mirror_positions(&worker, &connector).boxed();
         Box::pin(source.lag_where(
             |topic| filter.selects(topic),
@@ -176,6 +165,23 @@ pub(super) fn of_mirror(
         .ok()
     };
     Some((name, sample.boxed()))
+}
+
+/// The config of a `MirrorSourceTask`.
+#[derive(Deserialize)]
+struct TaskConfig {
+    /// Comma-separated `TOPIC-PARTITION`.
+    #[serde(default, rename = "task.assigned.partitions")]
+    partitions: String,
+    /// [`gate::KEY`].
+    #[serde(rename = "source.consumer.max.poll.records")]
+    gate: Option<String>,
+}
+
+fn assigned_topics(tasks: &[TaskConfig]) -> Vec<String> {
+    let partitions = tasks.iter().flat_map(|it| it.partitions.split(','));
+    let topics: BTreeSet<&str> = partitions.filter_map(|it| Some(it.rsplit_once('-')?.0)).collect();
+    topics.into_iter().map(str::to_owned).collect()
 }
 
 async fn mirror_positions(worker: &ConnectClient, connector: &str) -> Option<Positions> {
@@ -244,6 +250,14 @@ fn source_client(source: &MirrorSource, values: &Values) -> Option<LagClient> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reads_topics_from_task_configs() {
+        let tasks = ["a-1-0,b-0", "a-1-1", ""]
+            .map(|it| serde_json::json!({"task.assigned.partitions": it}));
+        let tasks = tasks.map(|it| serde_json::from_value::<TaskConfig>(it).unwrap());
+        assert_eq!(assigned_topics(&tasks), ["a-1", "b"]);
+    }
 
     #[tokio::test]
     async fn forgets_one_connector_until_it_is_measured_again() {

@@ -1,5 +1,7 @@
 //! The MirrorMaker 2 connectors and topics that a KafkaMirror requests. No I/O.
 
+use std::collections::BTreeSet;
+
 use barnabas_connect_client::Config;
 use barnabas_crds::KafkaMirror;
 use barnabas_crds::connect::{ConnectConfig, config_text};
@@ -9,6 +11,7 @@ use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication, Sour
 use kube::ResourceExt;
 
 use super::desired::{Desired, Problem, Template, find_class, user_config};
+use super::findings::accepts;
 use super::guard::check_address;
 use crate::connect::patterns::matches_any;
 use crate::connect::registry::is_registry;
@@ -16,6 +19,7 @@ use crate::connect::runtime::{Runtime, mirror_alias_prefix};
 use crate::connect::topics::InternalTopic;
 use crate::java::escape_jaas;
 use crate::kafka::{Admin, MirrorTarget, SourceLag};
+use crate::reason::Reason;
 use crate::tenant::PrefixScope;
 
 const SOURCE_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
@@ -129,6 +133,8 @@ pub(super) fn target(
         existing_before: previous.and_then(|it| Some(it.copies.as_ref()?.existing.clone())),
         unread_before: previous.map(|it| it.unread.clone()).unwrap_or_default(),
         has_started_unchecked: false,
+        managed: BTreeSet::new(),
+        repairs: !accepts(mirror, Reason::ConfigsNotCopied),
     }
 }
 

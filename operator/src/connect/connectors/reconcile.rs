@@ -17,7 +17,7 @@ use super::lag::{self, LagSampler, Sample};
 use super::report::{Member, Statuses};
 use super::session::{Listing, Session};
 use super::sync::ValueSync;
-use super::{findings, guard, mirror};
+use super::{findings, gate, guard, mirror};
 use crate::condition::Health;
 use crate::connect::context::{Context, Members};
 use crate::connect::owned::Parent;
@@ -150,10 +150,11 @@ impl<'a> Connectors<'a> {
         session.sync.read(client, &wanted, runtime, now).await;
         drop(wanted);
         session.sync.write(client, now).await?;
-        let listing = worker.connectors().await.map_err(|error| {
+        let mut listing = worker.connectors().await.map_err(|error| {
             (*has_lost_worker, self.worker_index) = (true, self.worker_index.wrapping_add(1));
             waiting(&self.names.name, &format!("does not list its connectors: {error}"))
         })?;
+        gate::hide_failures(&mut listing);
         let live = listing.values().map(|connector| &connector.config);
         session.sync.values.expire(live.chain(session.jobs.configs()), now);
         if session.jobs.configs().any(|config| !session.sync.is_visible(config)) {
@@ -162,8 +163,8 @@ impl<'a> Connectors<'a> {
         let names = all_desired(&connectors, &mirrors).map(|it| it.name.as_str()).collect();
         session.begin(&names, &listing, runtime, now);
         drop(names);
-        let sources = mirrors.iter().map(|(mirror, _)| mirror.source_connector());
-        self.sampler.track(sources, |name| listing.contains_key(name));
+        let gates: BTreeSet<String> = mirrors.iter().map(|it| gate::value(&it.0)).collect();
+        self.sampler.open_gates.values().retain(|it| gates.contains(it));
         self.sampler.start(now, |sampler| {
             let pass = Pass { context, listing: &listing, runtime, sampler, now };
             pass.samples(&connectors, &mirrors, &self.mirrors, session, worker)
@@ -318,15 +319,16 @@ impl Pass<'_> {
             let sample = is_measured.then(|| {
                 let admin = connections.admin(&runtime.cluster);
                 let mut target = mirror::target(mirror, runtime, admin, self.sampler.last(&name));
-                target.has_started_unchecked = status.source_cluster_id.is_none()
-                    && status.source_address.is_none()
-                    && listing.get(&name).is_some_and(|live| !live.tasks.is_empty());
-                let copied = self.sampler.copied.get(&name).cloned().unwrap_or_default();
+                let is_new = status.source_cluster_id.is_none() && status.source_address.is_none();
+                target.has_started_unchecked = listing.get(&name).is_some_and(|live| {
+                    !live.tasks.is_empty() && (is_new || gate::is_closed(&live.config))
+                });
+                target.managed = self.context.tenants.managed_topics(&runtime.cluster);
                 lag::of_mirror(
                     mirror,
                     target,
                     status.source_cluster_id,
-                    copied,
+                    self.sampler.open_gates.clone(),
                     worker,
                     &session.sync.values,
                     runtime,
@@ -347,11 +349,14 @@ impl Pass<'_> {
             let mirror: &KafkaMirror = mirror;
             let (status, sample) =
                 (statuses.of(mirror), self.sampler.last(&mirror.source_connector()));
+            let is_checked = sample.is_some_and(|it| it.copies.is_some())
+                || self.sampler.open_gates.values().contains(&gate::value(mirror));
             for desired in connectors {
                 desired.unready = findings::stall(mirror, &status, sample);
                 let live = listing.get(&desired.name).map(|it| guard::LiveConnector {
                     state: it.status.state,
                     is_outdated: mirror::has_other_topics(mirror, &it.config, runtime),
+                    is_gated: gate::is_closed(&it.config),
                 });
                 guard::await_measurement(
                     desired,
@@ -362,6 +367,9 @@ impl Pass<'_> {
                     &runtime.scope,
                     self.now,
                 );
+                if !is_checked && desired.name == mirror.source_connector() {
+                    gate::close(desired, live, mirror, guard::was_measured(mirror, &status));
+                }
             }
         }
     }

@@ -108,6 +108,12 @@ impl ConnectClient {
         self.command(Method::POST, path(name, &action)).await
     }
 
+    /// Lists the configs of a connector's tasks, which have a known form.
+    pub async fn task_configs_as<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>> {
+        let body = self.call(Method::GET, path(name, "/tasks"), None, OFFSETS).await?;
+        Ok(parse::<Vec<TaskInfo<T>>>(&body)?.into_iter().map(|it| it.config).collect())
+    }
+
     /// Lists a connector's committed offsets.
     pub async fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>> {
         self.offsets_as(name).await
@@ -178,6 +184,11 @@ fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T> {
 #[derive(Deserialize)]
 struct Message {
     message: String,
+}
+
+#[derive(Deserialize)]
+struct TaskInfo<T> {
+    config: T,
 }
 
 #[derive(Deserialize)]

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::worker::Fault;
 use super::world::World;
+use crate::connect::connectors::gate;
 use crate::connect::connectors::mirror::target;
 use crate::connect::runtime::AccessScope;
 use crate::connect::testing::{connect, grant, resource};
@@ -37,7 +38,7 @@ async fn started_in(mut world: World) -> World {
         let name = topic["metadata"]["name"].as_str().unwrap().to_owned();
         world.api.put("kafkatopics", ("shop", &name), topic);
     }
-    world.run(20).await;
+    world.run(40).await;
     world
 }
 
@@ -215,15 +216,45 @@ async fn stalls_without_stopping_while_target_lacks_configs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn delays_new_topic_selection_until_measured_or_timed_out() {
+async fn delays_new_topic_selection_until_measured_or_accepted() {
     let mut world = started().await;
     measure(&mut world, "a").await;
     apply(&world, &json!({"topics": ["*"]}));
     world.run(20).await;
     assert_eq!(outcome(&world), json!(["CheckingSource", "RUNNING", "a"]));
     assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
-    world.run(90).await;
+    world.run(150).await;
+    assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", "a"]));
+    assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
+    annotate(&mut world, ACCEPT, "SourceUnreachable").await;
     assert_eq!(world.resolved("old_source", "topics"), ".*");
+}
+
+#[tokio::test(start_paused = true)]
+async fn copies_nothing_from_unmeasured_source_until_topics_of_tasks_are_checked() {
+    let source = |world: &World| world.worker.state().connectors["old_source"].clone();
+    for scope in [World::new().scope, AccessScope::Owner] {
+        let mut world = World::new();
+        world.scope = scope;
+        world.worker.state().task_config = Some([].into());
+        world = started_in(world).await;
+        for topics in ["shop.a", "shop.b"] {
+            apply(&world, &json!({"topics": [topics]}));
+            world.run(90).await;
+            world.restart_operator();
+            let gated = source(&world);
+            world.run(20).await;
+            assert_eq!(source(&world), gated, "the tasks are not restarted");
+            assert!(gate::is_closed(&gated.config));
+            assert_eq!(outcome(&world), json!(["Starting", "RUNNING", null]));
+
+            world.worker.state().task_config = None;
+            world.run(40).await;
+            assert!(!gate::is_closed(&source(&world).config));
+            // Connect lists the tasks of this spec after the next edit too.
+            world.worker.state().task_config = Some(gated.config);
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -258,7 +289,7 @@ async fn never_starts_with_address_of_target() {
         ("127.0.0.2:9091", "Running"),
     ] {
         apply(&world, &json!({"source": {"bootstrapServers": servers}}));
-        world.run(20).await;
+        world.run(40).await;
         let live = world.resolved("old_source", "source.cluster.bootstrap.servers");
         assert_eq!((&outcome(&world)[0], live == servers), (&json!(reason), reason == "Running"));
     }

@@ -7,6 +7,7 @@ use barnabas_connect_client::{Config, ConnectError, Request, Response, StatusCod
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
+use crate::connect::connectors::gate;
 use crate::connect::owned::SecretData;
 
 /// A connector with one task.
@@ -40,6 +41,8 @@ pub(super) struct WorkerState {
     pub fault: Fault,
     /// A value of `password` that validation rejects and quotes.
     pub wrong_password: Option<String>,
+    /// Replaces the connector's config as that of its task.
+    pub task_config: Option<Config>,
 }
 
 #[derive(Debug, Default)]
@@ -89,6 +92,10 @@ impl WorkerState {
     fn handle(&mut self, method: &str, path: &[&str], body: &Value) -> (u16, Value) {
         match (method, path) {
             ("GET", ["connectors"]) => return (200, self.listing()),
+            ("GET", ["connectors", name, "tasks"]) => {
+                let config = self.connectors.get(*name).map(|it| &it.config);
+                return (200, json!([{"config": self.task_config.as_ref().or(config)}]));
+            }
             ("PUT", ["connector-plugins", ..]) => return (200, self.validate(body)),
             ("POST", ["connectors"]) => {
                 let name = body["name"].as_str().unwrap();
@@ -147,9 +154,9 @@ impl WorkerState {
             let is_sink =
                 stored.config.get("connector.class").is_some_and(|it| it.contains("Sink"));
             let type_ = if is_sink { "sink" } else { "source" };
-            let state = if stored.failure.is_some() { "FAILED" } else { &stored.state };
-            let task =
-                json!({"id": 0, "state": state, "worker_id": "w.a:1", "trace": stored.failure});
+            let trace = stored.failure.as_ref().or(stored.config.get(gate::KEY));
+            let state = if trace.is_some() { "FAILED" } else { &stored.state };
+            let task = json!({"id": 0, "state": state, "worker_id": "w.a:1", "trace": trace});
             let tasks = Vec::from_iter((stored.state != "STOPPED").then_some(task));
             let status =
                 json!({"connector": {"state": stored.state}, "tasks": tasks, "type": type_});
