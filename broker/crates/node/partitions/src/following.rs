@@ -213,6 +213,9 @@ impl Replica {
         if self.may_miss_seal(sent) {
             self.restart_at(end, clock)?;
         }
+        if self.link().is_some() && self.straddled_base(&records).is_some() {
+            self.checkpoint_copy_start(sent.log_start_offset.min(end))?;
+        }
         let epoch = sent.leader_epoch.0;
         match self.store(&records, epoch, clock) {
             // The leader's log starts within a batch: an empty log starts with that batch.

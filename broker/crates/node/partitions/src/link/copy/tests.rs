@@ -1,3 +1,4 @@
+use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
@@ -7,12 +8,13 @@ use barnabas_replication::{
     BrokerEpoch, FetchPartition, FollowerFetch, LeaderEpoch, Metadata, NodeId, PartitionEpoch,
     RecoveryState,
 };
+use barnabas_storage::disk::CrashKind;
 use barnabas_storage::{EpochEnd, Origin, SimDisk, SliceIndex};
 use barnabas_wire::ErrorCode;
 
 use super::*;
 use crate::fixture::{self, DIR_ID, KEY};
-use crate::{AppendSource, ImageBrokers, Partitions, ReadKind, Settings};
+use crate::{AppendSource, ImageBrokers, Partitions, ReadKind, Replicated, Settings};
 
 const FLOOR: i32 = 100;
 
@@ -21,6 +23,7 @@ struct Target {
     partitions: Arc<Partitions>,
     replica: Arc<Replica>,
     form: SealForm,
+    disk: SimDisk,
 }
 
 impl Target {
@@ -29,11 +32,12 @@ impl Target {
     }
 
     async fn with_form(isr: &[i32], form: SealForm) -> Self {
-        let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+        let disk = SimDisk::new(1);
+        let partitions = fixture::start(&disk, Vec::new());
         partitions.set_started();
         partitions.remove_strays().await;
         fixture::apply(&partitions, DIR_ID, isr).await;
-        let target = Self { replica: partitions.get(&KEY).unwrap(), partitions, form };
+        let target = Self { replica: partitions.get(&KEY).unwrap(), partitions, form, disk };
         target.set_access(TopicAccess::Mirroring, None);
         target.elect(FLOOR, isr);
         target
@@ -80,6 +84,12 @@ impl Target {
         self.set_access(TopicAccess::Sealing, None);
         let sealed = self.replica.seal_copy(FLOOR, self.clock(), &self.partitions.waiters);
         sealed.unwrap().map(|it| (it.offset, it.aborted_transactions))
+    }
+
+    fn start_after_crash(&self) -> i64 {
+        let disk = self.disk.restart(CrashKind::Kill, 0);
+        let starts = OffsetCheckpoint::LogStart.load(&disk, Path::new(fixture::DIR)).unwrap();
+        starts.get(self.replica.log.partition()).copied().unwrap_or(0)
     }
 
     fn produce(&self) -> Result<i64, ErrorCode> {
@@ -225,6 +235,29 @@ async fn starts_inside_first_batch() {
 }
 
 #[tokio::test]
+async fn start_inside_first_batch_survives_crash() {
+    let leader = Target::new(&[1]).await;
+    leader.skip_to(11);
+    leader.copy(&[batch(10, 3, false)]).unwrap();
+    assert_eq!(leader.start_after_crash(), 11);
+
+    let follower = Target::new(&[2, 1]).await;
+    follower.replica.truncate_fully(11, follower.clock()).unwrap();
+    follower.replica.core().log_start_moved(11);
+    let sent = Replicated {
+        leader_epoch: LeaderEpoch(FLOOR),
+        offset: 11,
+        records: batch(10, 3, false),
+        high_watermark: 11,
+        log_start_offset: 11,
+        removal_bound: -1,
+    };
+    let waiters = &follower.partitions.waiters;
+    follower.replica.append_replicated(&sent, follower.clock(), waiters).unwrap();
+    assert_eq!(follower.start_after_crash(), 11);
+}
+
+#[tokio::test]
 async fn reports_nothing_that_followers_have_not_confirmed() {
     let target = Target::new(&[1, 2]).await;
     target.set_access(TopicAccess::Claiming, None);
@@ -270,13 +303,15 @@ async fn copied_epochs_end_at_cutover_after_seal_is_deleted() {
 
 #[tokio::test]
 async fn retention_keeps_seal_while_sealing() {
-    let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+    let disk = SimDisk::new(1);
+    let partitions = fixture::start(&disk, Vec::new());
     partitions.set_started();
     partitions.remove_strays().await;
     let (access, epoch_floor) = (TopicAccess::Sealing, FLOOR);
     let topic = LinkedTopic { topic_id: KEY.topic, access, epoch_floor, ..LinkedTopic::default() };
     fixture::apply_records(&partitions, DIR_ID, &[1], &[topic.record()]).await;
-    let target = Target { replica: partitions.get(&KEY).unwrap(), partitions, form: topic.seal };
+    let replica = partitions.get(&KEY).unwrap();
+    let target = Target { replica, partitions, form: topic.seal, disk };
     target.elect(FLOOR, &[1]);
     let (replica, waiters) = (&target.replica, &target.partitions.waiters);
     let seal = || replica.seal_copy(FLOOR, target.clock(), waiters).unwrap().map(|it| it.offset);
