@@ -63,7 +63,8 @@ struct Settings {
     /// Topics to leave out (repeatable).
     #[arg(long, value_name = "PATTERN")]
     exclude_topic: Vec<String>,
-    /// Groups whose offsets are copied (repeatable; default: none).
+    /// Groups whose offsets in the link's topics are copied, usually `*` (repeatable; default:
+    /// none).
     #[arg(long, value_name = "PATTERN")]
     group: Vec<String>,
     /// Groups to leave out (repeatable).
@@ -84,7 +85,8 @@ struct Settings {
     /// How long the source must be idle before a promotion (default: 10s).
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     quiet_period: Option<Duration>,
-    /// Copy this config change of the source although it keeps less data (repeatable).
+    /// Copy this config change of the source although it keeps less data, or accept a verified
+    /// first copy with `TOPIC:compaction=verified` (repeatable).
     #[arg(long, value_name = "PATTERN:NAME=VALUE")]
     approve: Vec<String>,
 }

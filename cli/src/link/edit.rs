@@ -29,7 +29,7 @@ pub(super) async fn create(cluster: &Cluster, create: &Create) -> Result<Report>
     changes.undo(Undo::new("link delete").argument(name));
     Box::pin(note_extensions_level(cluster, "link", &mut changes)).await?;
     if definition.groups.include.is_empty() {
-        changes.note("no group offsets are copied: select groups with --group".to_owned());
+        changes.note("no group offsets are copied: add --group '*'".to_owned());
     }
     if !create.dry_run {
         let status = LinkStatus { link, ..LinkStatus::default() };

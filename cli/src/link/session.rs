@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use barnabas_metadata::link::{
-    DesiredState, Link, LinkDefinition, LinkPhase, LinkState, LinkStatus,
+    DesiredState, Link, LinkDefinition, LinkPhase, LinkState, LinkStatus, LinkWarning,
 };
 use tokio::time::{sleep, timeout};
 
@@ -62,8 +62,9 @@ impl<'a, A: LinkApi> Session<'a, A> {
 
     pub(super) async fn refresh(&mut self, with_topics: bool) -> Result<()> {
         loop {
-            let status = self.api.status(&self.status.link.name, with_topics).await?;
+            let mut status = self.api.status(&self.status.link.name, with_topics).await?;
             if status.link.revision >= self.status.link.revision {
+                keep_group_warnings(&self.status, &mut status);
                 self.status = status;
                 return Ok(());
             }
@@ -108,6 +109,20 @@ impl<'a, A: LinkApi> Session<'a, A> {
         let owner = link.definition.owner.clone().filter(|_| !link.is_deleted);
         let new = LinkDefinition { state, owner, ..link.definition.clone() };
         Box::pin(self.change(&new)).await
+    }
+}
+
+/// Only a coordinator that has observed the source knows its groups, and a cut-over may have none.
+fn keep_group_warnings(old: &LinkStatus, new: &mut LinkStatus) {
+    if new.is_observed && new.link.phase == LinkPhase::Mirroring {
+        return;
+    }
+    for reason in
+        [LinkWarning::GROUP_NOT_SELECTED, LinkWarning::GROUPS_HIDDEN, LinkWarning::SHARE_GROUP_LAG]
+    {
+        if new.warnings.iter().all(|it| it.reason != reason) {
+            new.warnings.extend(old.warnings.iter().filter(|it| it.reason == reason).cloned());
+        }
     }
 }
 

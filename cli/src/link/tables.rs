@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_metadata::link::{Link, LinkState, LinkStatus, PartitionStatus, Problem, TopicAccess};
+use barnabas_metadata::link::{
+    Link, LinkState, LinkStatus, LinkWarning, PartitionStatus, Problem, TopicAccess,
+};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -17,7 +19,17 @@ pub(super) fn overview(status: &LinkStatus) -> Report {
     Report::from_table("links", summary(std::slice::from_ref(status)))
         .with_table("problems", problems("problem", &status.problems))
         .with_tables_or_warning(["blockers"], blockers)
+        .with_table("warnings", warnings(status))
+        .with_table("groupOffsets", group_offsets(status))
         .with_table("cutover", cutover(status))
+}
+
+pub(super) fn warnings(status: &LinkStatus) -> Table {
+    let mut table = Table::new(&["reason", "subject", "message"]).labeled("warning");
+    for it in &status.warnings {
+        table.push([json!(it.reason), json!(it.subject), json!(it.message)]);
+    }
+    table
 }
 
 pub(super) fn summary(all: &[LinkStatus]) -> Table {
@@ -107,13 +119,18 @@ pub(super) fn possible_loss(status: &LinkStatus) -> String {
     let last_seen = gaps.reduce(|sum, gap| Some(sum?.saturating_add(gap?))).flatten();
     let known = status.missing_records.or(status.lag_records).or(last_seen.filter(|it| *it > 0));
     let known = known.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
+    let has_first_copy = status.warnings.iter().any(|it| it.reason == LinkWarning::FIRST_COPY);
+    let older =
+        if has_first_copy { ", and older ones where a first copy is incomplete" } else { "" };
     let complete = time(status.link.synced_at_ms).map_or_else(
         || "The copy is not known to have caught up".to_owned(),
-        |time| format!("Records written to the source after {time} may be missing"),
+        |time| format!("Records written to the source after {time} may be missing{older}"),
     );
+    let synced = time(status.offsets_synced_at_ms).unwrap_or_else(|| "an unknown time".to_owned());
     format!(
-        "offsets known to be missing: {known}. {complete}. Open transactions are aborted, and \
-         groups may repeat records. Once the source is reachable, `barnabas link verify {}` lists \
+        "offsets known to be missing: {known}. {complete}. Open transactions are aborted. Group \
+         offsets are as of {synced}: groups may repeat records, and those without an offset \
+         follow auto.offset.reset. Once the source is reachable, `barnabas link verify {}` lists \
          the missing records",
         status.link.name
     )
@@ -136,6 +153,16 @@ fn problems(label: &'static str, all: &[Problem]) -> Table {
     let mut table = Table::new(&["reason", "subject", "message"]).labeled(label);
     for it in all {
         table.push([json!(it.reason.as_str()), json!(it.subject), json!(it.message)]);
+    }
+    table
+}
+
+fn group_offsets(status: &LinkStatus) -> Table {
+    let mut table = Table::new(&["lastSyncTime"]).labeled("lastOffsetSync");
+    // A promotion ends with a sync, which the stored time can predate.
+    let is_promoted = status.link.state() == LinkState::Promoted;
+    if let Some(synced) = time(status.offsets_synced_at_ms).filter(|_| !is_promoted) {
+        table.push([json!(synced)]);
     }
     table
 }
@@ -173,6 +200,18 @@ mod tests {
     use barnabas_metadata::link::TopicStatus;
 
     use super::*;
+
+    #[test]
+    fn loss_names_offset_sync_and_incomplete_first_copy() {
+        let mut status = LinkStatus { offsets_synced_at_ms: Some(2_000), ..Default::default() };
+        status.link.synced_at_ms = Some(9_000);
+        assert!(!possible_loss(&status).contains("older"));
+        status.warnings = LinkWarning::list(LinkWarning::FIRST_COPY, [("archive", String::new())]);
+        let text = possible_loss(&status);
+        assert!(text.contains("older") && text.contains("as of 1970-01-01T00:00:02Z"), "{text}");
+        let text = overview(&status).render(crate::output::Format::Table);
+        assert!(text.contains("archive") && text.contains("00:00:02Z"), "{text}");
+    }
 
     #[test]
     fn loss_counts_last_seen_gap_but_no_outdated_zero() {

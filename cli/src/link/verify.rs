@@ -7,6 +7,7 @@ use barnabas_metadata::link::{Link, LinkPhase};
 use clap::Args;
 
 use super::session::{LinkApi, wrong_state};
+use super::tables;
 use crate::cluster::Cluster;
 use crate::connection::{ConnectionArguments, Connector};
 use crate::error::{Error, Result};
@@ -54,7 +55,17 @@ pub(super) async fn run(
     let source = Box::pin(connect(connection, &status.link, verify)).await;
     let source = source.map_err(|it| on_side("source", it))?;
     let wait = verify.wait.unwrap_or_default();
-    Box::pin(compare_link([&source, target], &status, wait, verify.allow_shorter_retention)).await
+    let comparison = compare_link([&source, target], &status, wait, verify.allow_shorter_retention);
+    let mut report = Box::pin(comparison).await?;
+    // The brokers have inspected more groups meanwhile.
+    let status = target.status(&verify.name, false).await.unwrap_or(status);
+    if status.link.phase == LinkPhase::Mirroring
+        && !(status.is_observed && status.link.is_copying())
+    {
+        let text = "unselected groups are unknown, because no broker is observing the source";
+        report.warnings.push(text.to_owned());
+    }
+    Ok(report.with_table("warnings", tables::warnings(&status)))
 }
 
 async fn connect(

@@ -53,6 +53,11 @@ pub struct KafkaClusterLinkStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blockers: Vec<LinkProblem>,
 
+    /// What a cut-over leaves behind without waiting for it, such as groups that read the link's
+    /// topics and are not selected. Up to five entries of each reason.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<LinkProblem>,
+
     /// Present once a promotion or failover can no longer be cancelled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cutover: Option<CutoverSummary>,
@@ -75,7 +80,7 @@ pub struct LinkLag {
     pub seconds: Option<i64>,
 }
 
-/// A problem of a link, or a blocker of its promotion.
+/// A problem or a warning of a link, or a blocker of its promotion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkProblem {
     /// A machine-readable reason in CamelCase.
@@ -99,6 +104,10 @@ pub struct CutoverSummary {
     /// The last recorded time at which the copy had all of the source's records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_sync_time: Option<Time>,
+
+    /// The last recorded time at which group offsets were read from the source and copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_offset_sync_time: Option<Time>,
 
     /// The records that the source was known to have and the copy lacks. After a failover, more can
     /// be missing.

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use barnabas_crds::condition::READY;
 use barnabas_crds::link::{CutoverSummary, LinkLag, LinkProblem, LinkTargetState};
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
-use barnabas_metadata::link::{LinkPhase, LinkState, LinkStatus, Problem, Reason as ProblemReason};
+use barnabas_metadata::link::{
+    LinkPhase, LinkState, LinkStatus, LinkWarning, Problem, Reason as ProblemReason,
+};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
@@ -14,7 +16,7 @@ use crate::condition::{Health, truncate};
 use crate::reason::Reason;
 use crate::tenant::{Warning, warn};
 
-/// Maximum number of listed problems or blockers per reason.
+/// Maximum number of listed problems, blockers or warnings per reason.
 const LISTED_MAX: usize = 5;
 /// How long a link is unready before a [`TRANSIENT`] problem stalls it.
 const GRACE: SignedDuration = SignedDuration::from_mins(5);
@@ -48,6 +50,7 @@ impl StatusInputs<'_> {
             lag: None,
             problems: Vec::new(),
             blockers: Vec::new(),
+            warnings: Vec::new(),
             ..self.before.clone()
         }
     }
@@ -73,9 +76,11 @@ impl StatusInputs<'_> {
             lag: lag.records.or(lag.seconds).is_some().then_some(lag),
             problems: listed(&found.problems),
             blockers: listed(&found.blockers),
+            warnings: listed_warnings(&found.warnings),
             cutover: time(found.link.stopped_at_ms).map(|stopped| CutoverSummary {
                 time: stopped,
                 last_sync_time: time(found.link.synced_at_ms),
+                last_offset_sync_time: time(found.offsets_synced_at_ms),
                 missing_records: found.missing_records,
                 late_records: found.late_records,
             }),
@@ -199,10 +204,21 @@ fn listed(problems: &[Problem]) -> Vec<LinkProblem> {
     for problem in problems {
         by_reason.entry(problem.reason).or_default().push(problem);
     }
-    let entry = |problem: &Problem| LinkProblem {
-        reason: problem.reason.as_str().to_owned(),
-        subject: (!problem.subject.is_empty()).then(|| truncate(&problem.subject)),
-        message: truncate(&problem.message),
-    };
-    by_reason.into_values().flat_map(|all| all.into_iter().take(LISTED_MAX)).map(entry).collect()
+    let listed = by_reason.into_values().flat_map(|all| all.into_iter().take(LISTED_MAX));
+    listed.map(|it| entry(it.reason.as_str(), &it.subject, &it.message)).collect()
+}
+
+/// The brokers list the warnings of each reason together.
+fn listed_warnings(warnings: &[LinkWarning]) -> Vec<LinkProblem> {
+    let by_reason = warnings.chunk_by(|a, b| a.reason == b.reason);
+    let listed = by_reason.flat_map(|all| all.iter().take(LISTED_MAX));
+    listed.map(|it| entry(&it.reason, &it.subject, &it.message)).collect()
+}
+
+fn entry(reason: &str, subject: &str, message: &str) -> LinkProblem {
+    LinkProblem {
+        reason: reason.to_owned(),
+        subject: (!subject.is_empty()).then(|| truncate(subject)),
+        message: truncate(message),
+    }
 }

@@ -2,7 +2,8 @@ mod worker;
 
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
 use barnabas_metadata::link::{
-    CutoverKind, DesiredState, Link, LinkPhase, LinkStatus, Problem, Reason as ProblemReason,
+    CutoverKind, DesiredState, Link, LinkPhase, LinkStatus, LinkWarning, Problem,
+    Reason as ProblemReason,
 };
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
@@ -98,6 +99,15 @@ fn restored_link_resumes_only_after_edit() {
         let resumed = (!found.link.is_restored).then_some(found.link.definition.state);
         assert_eq!(resumed, expected, "{in_backup} {specs:?}");
     }
+}
+
+#[test]
+fn lists_warnings_and_stays_ready() {
+    let mut found = stored("Mirroring");
+    found.warnings = LinkWarning::list("FromLaterRelease", vec![("billing", String::new()); 9]);
+    let status = observe("Mirroring", &KafkaClusterLinkStatus::default(), &found, 0);
+    assert_eq!((last_condition(&status).as_str(), status.warnings.len()), ("Ready Mirroring", 5));
+    assert_eq!(status.warnings[0].subject.as_deref(), Some("billing"));
 }
 
 #[test]

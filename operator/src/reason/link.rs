@@ -37,7 +37,8 @@ reasons! {
         SourceTruncated, SourceRecreated, SourceAhead, CompactionMissed:
             "A topic's copy cannot continue, because the source lost or deleted records. The copy \
              keeps what it has.",
-            "Fail over, or delete the copy to start again.";
+            "Fail over, or delete the copy to start again. A first copy with `CompactionMissed` \
+             can [continue](../data/links.md#the-first-copy).";
         SourceClusterChanged:
             "Another cluster responds at the source's address.",
             "Correct `bootstrapServers`.";

@@ -1,7 +1,7 @@
 use std::cell::RefCell;
 use std::future::{pending, ready};
 
-use barnabas_metadata::link::{CutoverKind, LinkDefinition, Problem, Reason};
+use barnabas_metadata::link::{CutoverKind, LinkDefinition, LinkWarning, Problem, Reason};
 
 use super::*;
 use crate::link::edit::set_state;
@@ -107,6 +107,17 @@ async fn fails_over_deleted_link_without_its_owner() {
     Session::open(&brokers, "").await.unwrap().request(DesiredState::FailedOver).await.unwrap();
     let link = brokers.link();
     assert_eq!((link.state(), link.definition.owner), (LinkState::FailingOver, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn names_unselected_groups_after_coordinator_is_gone() {
+    let brokers = Brokers::new(None, |_| ());
+    let mut session = Session::open(&brokers, "").await.unwrap();
+    let findings = [("billing.app", String::new())];
+    session.status.warnings = LinkWarning::list(LinkWarning::GROUP_NOT_SELECTED, findings);
+    start(&mut session).await.unwrap();
+    let text = tables::overview(&session.status).render(Format::Table);
+    assert_eq!(text.matches("billing.app").count(), 1, "{text}");
 }
 
 #[test]

@@ -9,8 +9,9 @@ mod tests;
 mod topics;
 
 use barnabas_metadata::link::{
-    CutoverKind, Link, LinkDefinition, LinkPhase, LinkRequest, LinkResponse, LinkState, LinkStep,
-    LinkedTopic, Problem, TopicAccess, producer_id_floor_record, validate_name,
+    COPY_GAPS_LEVEL, CutoverKind, Link, LinkDefinition, LinkPhase, LinkRequest, LinkResponse,
+    LinkState, LinkStep, LinkedTopic, Problem, TopicAccess, producer_id_floor_record,
+    validate_name,
 };
 use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
 use barnabas_wire::ErrorCode;
@@ -42,6 +43,22 @@ impl Controller {
             link.is_deleted && !self.has_read_only(link) && self.check_not_restoring().is_ok()
         });
         obsolete.map(|link| Link::removal(&link.name)).collect()
+    }
+
+    /// Release 0.4.0 would promote a copy that may lack tombstones.
+    pub(crate) fn check_copies_verified(&self, level: i16) -> Result<(), String> {
+        let mut topics = self.state.links.topics().filter(|it| it.is_read_only());
+        let unverified = topics.find_map(|topic| {
+            let link = self.state.links.get(&topic.link)?;
+            self.awaits_verification(link, topic).then_some(&link.name)
+        });
+        match unverified {
+            Some(link) if level < COPY_GAPS_LEVEL => Err(format!(
+                "link {link} reports CompactionMissed, which Barnabas 0.4.0 would ignore: first \
+                 approve or delete those copies"
+            )),
+            _ => Ok(()),
+        }
     }
 
     fn link_records(&mut self, request: &LinkRequest, response: &mut LinkResponse) -> Records {
@@ -111,6 +128,8 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
         }
         let mut link = Link { name: name.to_owned(), ..current.cloned().unwrap_or_default() };
+        // The restored offsets can be older than this time.
+        link.offsets_synced_at_ms = link.offsets_synced_at_ms.filter(|_| !link.is_restored);
         link.is_restored &= !link.is_deleted && link.definition.state == definition.state;
         if link.definition.bootstrap != definition.bootstrap
             && link.phase == LinkPhase::Mirroring
@@ -145,6 +164,11 @@ impl Controller {
         local.is_some_and(|it| link.definition.selects_topic(&it.name))
     }
 
+    fn awaits_verification(&self, link: &Link, topic: &LinkedTopic) -> bool {
+        let local = self.state.topics.by_id(topic.topic_id);
+        local.is_some_and(|it| link.definition.awaits_verification(&it.name, topic))
+    }
+
     /// Updates `link`, and returns the step's other records.
     fn step_link(
         &mut self,
@@ -162,7 +186,10 @@ impl Controller {
                 self.check_source(link, source_cluster_id)?;
                 link.source_cluster_id = Some(source_cluster_id.clone());
             }
-            (LinkStep::Synced { at_ms }, _) => link.synced_at_ms = Some(*at_ms),
+            (LinkStep::Synced { at_ms, offsets_at_ms }, _) => {
+                link.synced_at_ms = Some(*at_ms);
+                link.offsets_synced_at_ms = offsets_at_ms.or(link.offsets_synced_at_ms);
+            }
             (LinkStep::Stop(kind), LinkPhase::Mirroring) => {
                 self.check_stoppable(link, *kind)?;
                 (link.phase, link.stopped_at_ms) = (LinkPhase::Stopping(*kind), Some(now_ms));
@@ -203,6 +230,7 @@ impl Controller {
             topic.access == TopicAccess::Mirroring
                 && topic.fault.is_none()
                 && self.selects(link, topic)
+                && !self.awaits_verification(link, topic)
         };
         let mut topics = self.state.links.topics_of(&link.name);
         let is_allowed = match kind {

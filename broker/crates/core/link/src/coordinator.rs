@@ -14,12 +14,17 @@ mod planner;
 mod progress;
 mod promotion;
 mod round;
+mod shares;
 mod status;
 #[cfg(test)]
 mod tests;
 mod topics;
+mod unselected;
 
 pub use configs::source_config_keys;
-pub use observation::{Observation, Query, SourceEnd, SourceGroup, SourceTopic, Survey};
+pub use observation::{
+    GroupProtocol, Observation, Query, Relation, SourceEnd, SourceGroup, SourceTopic, Survey,
+};
 pub use planner::{Plan, Planner};
 pub use round::{Round, problem};
+pub use unselected::UnselectedGroups;

@@ -10,6 +10,7 @@ mod cursor;
 mod fault;
 mod lanes;
 mod progress;
+mod retention;
 mod survey;
 
 pub use batches::BatchSummary;
@@ -17,4 +18,5 @@ pub use cursor::{CopyStep, Cursor, LocalLog, RangeStep, SourceRange};
 pub use fault::Fault;
 pub use lanes::{lane_of, partition_max_bytes, response_max_bytes};
 pub use progress::Progress;
+pub use retention::{RETENTION_KEYS, keeps_no_longer};
 pub use survey::{SourceLeader, Survey, check_cluster, check_topic, rejection};

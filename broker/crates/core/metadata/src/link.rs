@@ -10,8 +10,9 @@ mod tests;
 mod validation;
 
 pub use crate::link_state::{
-    Cutover, CutoverKind, DesiredState, Link, LinkDefinition, LinkPhase, LinkState, LinkedTopic,
-    Problem, Reason, SealForm, Selection, TopicAccess, producer_id_floor_record, uuid_text,
+    CopyGaps, Cutover, CutoverKind, DesiredState, Link, LinkDefinition, LinkPhase, LinkState,
+    LinkedTopic, Problem, Reason, SealForm, Selection, TopicAccess, producer_id_floor_record,
+    uuid_text,
 };
 pub use peer::{
     BrokerReport, GroupOffsets, PartitionReport, SyncOutcome, SyncedOffset, TopicReport,
@@ -19,12 +20,15 @@ pub use peer::{
 pub use request::{
     LinkRequest, LinkResponse, LinkStep, MAX_CHANGES, NewTopic, TopicChange, TopicStep,
 };
-pub use selection::{SCHEMAS_TOPIC, glob_matches, schemas_topic_configs};
-pub use status::{LinkStatus, PartitionStatus, TopicStatus};
+pub use selection::{COMPACTION_VERIFIED, SCHEMAS_TOPIC, glob_matches, schemas_topic_configs};
+pub use status::{LinkStatus, LinkWarning, PartitionStatus, TopicStatus};
 pub use validation::validate_name;
 
 use crate::image::Image;
 use crate::reserved::digest;
+
+/// The first level of `barnabas.extensions.version` whose nodes all keep [`LinkedTopic::gaps`].
+pub const COPY_GAPS_LEVEL: i16 = 2;
 
 impl Image {
     /// The link state of a topic, if a link keeps clients from writing to it.

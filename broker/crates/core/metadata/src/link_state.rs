@@ -40,6 +40,9 @@ pub struct Link {
     pub is_restored: bool,
     /// The copy has everything that the source had at this wall-clock time.
     pub synced_at_ms: Option<i64>,
+    /// The copied group offsets were read at this wall-clock time, or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offsets_synced_at_ms: Option<i64>,
     /// The wall-clock time at which the cut-over began.
     pub stopped_at_ms: Option<i64>,
     /// The offsets that the source is known to have written since the cut-over.
@@ -151,8 +154,35 @@ pub struct LinkedTopic {
     pub configs: BTreeMap<String, String>,
     /// When the copy began or, for a compacted topic, was last recorded as complete.
     pub caught_up_ms: i64,
+    /// When the copy began, until it has caught up once. See [`Link::is_first_copy`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_copy_ms: Option<i64>,
+    /// What the first copy went past.
+    #[serde(default)]
+    pub gaps: CopyGaps,
     /// Why copying has stopped permanently.
     pub fault: Option<Problem>,
+}
+
+/// What the source removed during a first copy. Either would stop a later copy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct CopyGaps {
+    /// The copy skipped to the source's log start.
+    pub has_skipped: bool,
+    /// Compaction may have removed tombstones or markers before they were copied.
+    pub may_miss_removals: bool,
+}
+
+impl CopyGaps {
+    /// The gaps that either has.
+    #[must_use]
+    pub fn union(self, other: Self) -> Self {
+        Self {
+            has_skipped: self.has_skipped || other.has_skipped,
+            may_miss_removals: self.may_miss_removals || other.may_miss_removals,
+        }
+    }
 }
 
 /// Where the copied records of a partition end.
@@ -194,6 +224,18 @@ impl Link {
     pub fn is_copying(&self) -> bool {
         self.phase == LinkPhase::Mirroring
             && matches!(self.state(), LinkState::Mirroring | LinkState::Promoting)
+    }
+
+    /// Whether a topic of this link has never caught up. Release 0.4.0 can leave the topic's mark
+    /// behind, so a later recovery point or a promotion ends the first copy too.
+    #[must_use]
+    pub fn is_first_copy(&self, topic: &LinkedTopic) -> bool {
+        let is_promoted = matches!(
+            self.phase,
+            LinkPhase::Stopping(CutoverKind::Promotion)
+                | LinkPhase::Finished(CutoverKind::Promotion)
+        );
+        !is_promoted && self.synced_at_ms < topic.first_copy_ms
     }
 
     /// The record that creates or replaces this link.

@@ -48,6 +48,10 @@ pub trait ClusterAccess: Debug + Send + Sync {
     /// Whether all end offsets of a local topic are 0.
     fn is_empty(&self, topic: String) -> BoxFuture<'_, Option<bool>>;
 
+    /// The local groups whose copied offsets would change if the source no longer had the group.
+    /// Omits those of unreachable brokers.
+    fn expirable_groups(&self, link: String) -> BoxFuture<'_, Vec<String>>;
+
     /// Stores offsets at their group coordinators. Returns one outcome per entry, in order.
     fn sync_offsets(
         &self,

@@ -6,7 +6,9 @@ mod driver;
 mod ends;
 mod failure;
 mod groups;
+mod inspection;
 mod observer;
+mod subscriptions;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};

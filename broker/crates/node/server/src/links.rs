@@ -116,6 +116,13 @@ impl ClusterAccess for LocalCluster {
         })
     }
 
+    fn expirable_groups(&self, link: String) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let Some(node) = self.node.upgrade() else { return Vec::new() };
+            brokers::expirable_groups(&node, &self.offsets, &link).await
+        })
+    }
+
     fn sync_offsets(
         &self,
         link: String,

@@ -153,6 +153,7 @@ impl Controller {
         }
         if name == EXTENSIONS_FEATURE && (1..current).contains(&level) {
             self.check_seals_readable(level)?;
+            self.check_copies_verified(level)?;
         }
         if level > current && name == FormatVersion::FEATURE {
             self.check_format_upgrade()?;

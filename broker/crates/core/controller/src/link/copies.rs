@@ -66,6 +66,7 @@ impl Controller {
             seal: SealForm::default(),
             configs: new.configs.clone(),
             caught_up_ms: batch.now_ms,
+            first_copy_ms: Some(batch.now_ms),
             ..LinkedTopic::default()
         };
         check_partitions(&new.name, new.partitions)?;
@@ -172,7 +173,9 @@ impl Controller {
             let cluster = &old.source_cluster_id;
             return Err(conflict(&format!("is the copy of another topic, from cluster {cluster}")));
         }
-        Ok(vec![LinkedTopic { link: new.link, ..old.clone() }.record()])
+        let is_first = self.state.links.get(&old.link).is_some_and(|it| it.is_first_copy(old));
+        let first_copy_ms = new.first_copy_ms.filter(|_| is_first);
+        Ok(vec![LinkedTopic { link: new.link, first_copy_ms, ..old.clone() }.record()])
     }
 }
 

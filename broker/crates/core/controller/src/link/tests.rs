@@ -1,7 +1,7 @@
 use barnabas_metadata::extensions_record;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::link::{
-    Cutover, DesiredState, NewTopic, Reason, Selection, TopicChange, TopicStep,
+    CopyGaps, Cutover, DesiredState, NewTopic, Reason, Selection, TopicChange, TopicStep,
 };
 use barnabas_metadata::tenant::Tenant;
 use barnabas_wire::Uuid;
@@ -273,4 +273,40 @@ fn copies_released_topic_again_only_after_deletion() {
     cluster.send(&Request::DeleteTopics(DeleteTopicsRequest { topic_names, ..Default::default() }));
     assert_eq!(cluster.step_topic("old", "t", add("t", 1)), None);
     assert!(cluster.controller.state.is_read_only("t"));
+}
+
+#[test]
+fn marks_new_copy_until_it_has_caught_up() {
+    let mut cluster = Cluster::with_copy();
+    let skipped = CopyGaps { has_skipped: true, ..CopyGaps::default() };
+    for (at_ms, gaps, mark) in [(0, skipped, Some(5)), (3, CopyGaps::default(), None)] {
+        assert_eq!(cluster.step_topic("old", "t", TopicStep::CaughtUp { at_ms, gaps }), None);
+        let linked = cluster.controller.state.read_only_topic("t").unwrap();
+        assert_eq!((linked.first_copy_ms, linked.gaps), (mark, skipped));
+    }
+}
+
+#[test]
+fn takeover_does_not_revive_mark_of_copy_that_has_caught_up() {
+    let mut cluster = Cluster::with_copy();
+    assert!(cluster.try_step(LinkStep::Synced { at_ms: 6, offsets_at_ms: None }));
+    cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
+    cluster.connect_link("new", "*");
+    assert_eq!(cluster.step_topic("new", "t", add("t", 1)), None);
+    assert_eq!(cluster.controller.state.read_only_topic("t").unwrap().first_copy_ms, None);
+}
+
+#[test]
+fn unverified_copy_blocks_promotion_and_rollback() {
+    let mut cluster = Cluster::with_copy();
+    let gaps = CopyGaps { may_miss_removals: true, ..CopyGaps::default() };
+    cluster.step_topic("old", "t", TopicStep::CaughtUp { at_ms: 9, gaps });
+    cluster.put("old", "*", DesiredState::Promoted);
+    assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
+    assert!(cluster.controller.check_copies_verified(1).is_err());
+    let mut link = Link::clone(cluster.controller.state.links.get("old").unwrap());
+    link.definition.approvals.push("t:compaction=verified".to_owned());
+    cluster.controller.apply(&[link.record()]).unwrap();
+    assert_eq!(cluster.controller.check_copies_verified(1), Ok(()));
+    assert!(cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
 }

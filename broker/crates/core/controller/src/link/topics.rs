@@ -97,7 +97,9 @@ impl Controller {
                 let old = std::mem::replace(&mut linked.configs, new.clone());
                 return self.configure_copy(topic, &old, new, &mut batch.ledger);
             }
-            (TopicStep::CaughtUp { at_ms }, Mirroring) if is_copying => {
+            (TopicStep::CaughtUp { at_ms, gaps }, Mirroring) if is_copying => {
+                linked.first_copy_ms = linked.first_copy_ms.filter(|_| *at_ms == 0);
+                linked.gaps = linked.gaps.union(*gaps);
                 linked.caught_up_ms = linked.caught_up_ms.max(*at_ms);
             }
             (TopicStep::Fail(fault), Mirroring) => {

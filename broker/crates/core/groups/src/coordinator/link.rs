@@ -72,7 +72,9 @@ impl Coordinator {
         let mut changes = Vec::new();
         for &SourceOffset { topic, topic_id, partition, offset, metadata } in offsets {
             let is_unchanged = self.offsets.get(name, topic, partition).is_some_and(|it| {
-                it.topic_id == topic_id && it.offset == offset && it.metadata == metadata
+                (it.topic_id, it.offset) == (topic_id, offset)
+                    && it.metadata == metadata
+                    && it.origin != OffsetOrigin::Released
             });
             if is_unchanged {
                 continue;
@@ -99,6 +101,57 @@ impl Coordinator {
         for (topic, partition, committed, record) in changes {
             output.records.push(record);
             self.offsets.put(name, topic, partition, committed);
+        }
+        Ok(())
+    }
+
+    /// The groups that [`Self::expire_synced_offsets`] would change at a wall-clock time.
+    #[must_use]
+    pub fn expirable_groups(&self, link: &str, wall_ms: i64) -> Vec<String> {
+        let mut names = self.group_names();
+        names.retain(|name| {
+            let mut offsets = self.offsets.committed(name);
+            offsets.any(|(topic, _, it)| self.is_expirable(link, topic, it, wall_ms))
+                && self.check_unused(link, name, &[]).is_ok()
+        });
+        names
+    }
+
+    /// Handles the source's confirmation that a group is gone. The first one starts the retention
+    /// period of the group's synced offsets, and one after that period deletes them. So no offset
+    /// expires while the source is unreachable.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the group is in use, leaving the state unchanged.
+    pub fn expire_synced_offsets(
+        &mut self,
+        link: &str,
+        name: &str,
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) -> Result<(), SyncError> {
+        self.check_unused(link, name, &[])?;
+        let (committed_ms, origin) = (now_ms + self.config.wall_ahead_ms, OffsetOrigin::Released);
+        let mut changes = Vec::new();
+        for (topic, partition, old) in self.offsets.committed(name) {
+            if self.is_expirable(link, topic, old, committed_ms) {
+                let new = (old.origin == OffsetOrigin::Synced).then(|| CommittedOffset {
+                    committed_ms,
+                    origin,
+                    ..old.clone()
+                });
+                let record = record::offset(name, topic, partition, new.as_ref());
+                changes.push((topic.clone(), partition, new, self.check_record_size(record)?));
+            }
+        }
+        for (topic, partition, new, record) in changes {
+            output.records.push(record);
+            if let Some(committed) = new {
+                self.offsets.put(name, &topic, partition, committed);
+            } else {
+                self.offsets.remove(name, &topic, partition);
+            }
         }
         Ok(())
     }
@@ -158,6 +211,22 @@ impl Coordinator {
         let epoch = group.skip_epoch(&mut changes);
         self.execute_share(name, changes, now_ms, output)?;
         Ok(InitialStates { epoch, start_offsets })
+    }
+
+    fn is_expirable(
+        &self,
+        link: &str,
+        topic: &str,
+        offset: &CommittedOffset,
+        wall_ms: i64,
+    ) -> bool {
+        let age_ms = wall_ms.saturating_sub(offset.committed_ms);
+        let is_due = match offset.origin {
+            OffsetOrigin::Local => false,
+            OffsetOrigin::Synced => true,
+            OffsetOrigin::Released => age_ms >= self.config.offsets_retention_ms,
+        };
+        is_due && offset.link(topic, &*self.cluster) == Some(link)
     }
 
     fn check_unused(

@@ -2,7 +2,7 @@
 
 use barnabas_metadata::config::{Scope, Value, check, definition};
 use barnabas_metadata::image::ResourceConfigs;
-use barnabas_metadata::link::{Problem, Reason, SCHEMAS_TOPIC, glob_matches};
+use barnabas_metadata::link::{Problem, Reason, SCHEMAS_TOPIC};
 
 use super::round::{Round, problem};
 
@@ -52,7 +52,8 @@ pub(super) fn desired(
             let default = || round.config.layers().topic_default(key);
             let old = chosen.and_then(|text| parse(key, text)).or_else(default);
             let is_loss = old.as_ref().is_some_and(|old| keeps_less(key, old, &new));
-            if is_loss && current.is_some() && !is_approved(round, topic, key, text) {
+            let is_approved = || round.link.definition.approves(topic, &format!("{key}={text}"));
+            if is_loss && current.is_some() && !is_approved() {
                 let message = format!(
                     "The source has {key}={text} for {topic}, which keeps less data than the copy \
                      does. Add `{topic}:{key}={text}` to the link's approvals, or revert the \
@@ -133,11 +134,4 @@ fn keeps_less(key: &str, old: &Value, new: &Value) -> bool {
         }
         _ => false,
     }
-}
-
-fn is_approved(round: &Round<'_>, topic: &str, key: &str, value: &str) -> bool {
-    let mut approvals = round.link.definition.approvals.iter().filter_map(|it| it.split_once(':'));
-    approvals.any(|(pattern, change)| {
-        change.split_once('=') == Some((key, value)) && glob_matches(pattern, topic)
-    })
 }

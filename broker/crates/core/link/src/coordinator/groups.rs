@@ -6,15 +6,21 @@ use barnabas_metadata::link::{GroupOffsets, Problem, Reason, SyncOutcome};
 
 use super::observation::Observation;
 use super::offsets::Snapshot;
-use super::round::{Copies, Round, problem};
+use super::progress::ProgressByTopic;
+use super::round::{Copies, Round, TopicCopy, problem};
 use super::topics::stop_cause;
 
 /// A topic that cannot be copied for this long no longer holds back the offsets in other topics.
+/// Neither does the first copy of a topic that is added to a link that has caught up.
 const STALLED_MS: i64 = 60_000;
 
 #[derive(Debug, Default)]
 pub(super) struct GroupSync {
     pub snapshot: Option<Snapshot>,
+    /// When `snapshot` was read, unless its survey had problems. A wall-clock time.
+    read_at_ms: Option<i64>,
+    /// When the last snapshot was read that is stored for all groups. A wall-clock time.
+    pub synced_at_ms: Option<i64>,
     /// Since when each topic has been stalled while the source was reachable.
     pub stalled_ms: BTreeMap<String, i64>,
     pub problems: Vec<Problem>,
@@ -28,13 +34,17 @@ impl GroupSync {
         &mut self,
         round: &Round<'_>,
         copies: &Copies<'_>,
+        progress: &ProgressByTopic,
         source: &Observation,
         problems: &[Problem],
     ) -> Option<Vec<GroupOffsets>> {
-        let awaited = self.awaited(round, copies, source, problems);
+        let awaited = self.awaited(round, copies, progress, source, problems);
         self.snapshot = self.snapshot.take().filter(|it| !it.is_beyond(source));
         if let (None, Some(survey)) = (&self.snapshot, &source.survey) {
             self.snapshot = Some(Snapshot::new(survey.groups.clone(), &awaited, round.now_ms));
+            let has_groups = !round.link.definition.groups.include.is_empty();
+            self.read_at_ms =
+                (has_groups && survey.problems.is_empty()).then(|| round.started_wall_ms());
         }
         let offsets =
             self.snapshot.as_mut()?.advance(source, copies, &awaited, round.started_ms)?;
@@ -63,6 +73,9 @@ impl GroupSync {
             Some(problem(Reason::GroupSyncFailed, group, message))
         });
         self.problems = problems.collect();
+        if self.problems.iter().all(|it| it.reason == Reason::GroupInUse) {
+            self.synced_at_ms = self.read_at_ms.or(self.synced_at_ms);
+        }
         let behind = groups.iter().zip(outcomes).filter(|(_, it)| **it == SyncOutcome::Behind);
         let blockers = behind.map(|(group, _)| {
             let message = format!(
@@ -79,6 +92,7 @@ impl GroupSync {
         &mut self,
         round: &Round<'_>,
         copies: &Copies<'a>,
+        progress: &ProgressByTopic,
         source: &'a Observation,
         problems: &[Problem],
     ) -> BTreeSet<&'a str> {
@@ -87,7 +101,16 @@ impl GroupSync {
             matching.map(|it| it.subject.as_str()).collect::<BTreeSet<&str>>()
         };
         let conflicts = subjects(|reason| reason == Reason::TopicConflict);
-        let failing = subjects(|reason| reason != Reason::ConfigApprovalRequired);
+        // Copying continues while these await an approval.
+        let failing = subjects(|reason| {
+            !matches!(reason, Reason::ConfigApprovalRequired | Reason::CompactionMissed)
+        });
+        // A promotion may start before the mark is cleared, and needs the topic's offsets.
+        let is_late = |copy: &TopicCopy<'_>| {
+            round.link.synced_at_ms.is_some()
+                && round.link.is_first_copy(copy.linked)
+                && progress.get(&copy.linked.topic_id).is_none_or(|it| it.caught_up_ms.is_none())
+        };
         let before = std::mem::take(&mut self.stalled_ms);
         let observed = source.topics.keys().map(String::as_str);
         let mut names: BTreeSet<&str> = observed.chain(copies.keys().copied()).collect();
@@ -97,6 +120,7 @@ impl GroupSync {
                 Some(copy) if !copy.linked.is_read_only() || stop_cause(round, copy).is_some() => {
                     return false;
                 }
+                Some(copy) if is_late(copy) => {}
                 Some(copy) if copy.is_verified(source) && !failing.contains(name) => return true,
                 _ => {}
             }

@@ -97,7 +97,8 @@ impl Snapshot {
                         metadata: metadata.clone(),
                     })
                 });
-            GroupOffsets { group: id.clone(), is_share: group.is_share, offsets: offsets.collect() }
+            let (is_share, offsets) = (group.is_share, offsets.collect());
+            GroupOffsets { group: id.clone(), is_share, is_gone: false, offsets }
         });
         groups.filter(|group| !group.offsets.is_empty()).collect()
     }

@@ -11,11 +11,11 @@ use barnabas_metadata::link::{
 
 use super::groups::GroupSync;
 use super::late_writes::LateWrites;
-use super::observation::{Observation, Query, Survey};
+use super::observation::{Observation, Query, Relation, Survey};
 use super::progress::ProgressByTopic;
 use super::promotion::{Promotion, group_blockers, link_blockers};
 use super::round::{Copies, Round, TopicCopy, problem};
-use super::{cutover, status, topics};
+use super::{cutover, shares, status, topics};
 
 /// The pause between rounds. It grows by 1 ms for every [`PARTITIONS_PER_MS`] partitions.
 const ROUND_MS: i64 = 1_000;
@@ -36,6 +36,8 @@ const LATE_WRITES_WATCH_MS: i64 = 24 * 3_600_000;
 pub struct Plan {
     /// Stored first, and followed by [`Planner::offsets_stored`].
     pub offsets: Option<Vec<GroupOffsets>>,
+    /// The groups whose copied offsets may expire. The outcome does not matter.
+    pub gone: Vec<GroupOffsets>,
     /// Sent in order. If one fails, the rest is dropped and [`Planner::reset`] follows.
     pub steps: Vec<LinkStep>,
     /// The status, with topics.
@@ -49,6 +51,8 @@ pub struct Plan {
 pub struct Planner {
     progress: ProgressByTopic,
     survey: Survey,
+    /// The number of selected groups at the last survey, whether they belong to the link or not.
+    surveyed_groups: usize,
     next_survey_ms: Option<i64>,
     /// The selected topics at the last survey.
     discovered: BTreeSet<String>,
@@ -60,6 +64,8 @@ pub struct Planner {
     /// When and why each topic's last change was rejected.
     rejected: BTreeMap<String, (i64, Problem)>,
     synced_at_ms: Option<i64>,
+    /// The offsets' time in the last [`LinkStep::Synced`]. Release 0.4.0 does not store it.
+    sent_offsets_at_ms: Option<i64>,
     late_writes: LateWrites,
 }
 
@@ -111,7 +117,12 @@ impl Planner {
         observed: Option<Result<Observation, Problem>>,
     ) -> Plan {
         let (link, copies) = (round.link, round.copies());
-        let observed = observed.map(|result| result.and_then(|source| pinned(link, source)));
+        let mut observed = observed.map(|result| result.and_then(|source| pinned(link, source)));
+        if let Some(Ok(Observation { survey: Some(survey), .. })) = &mut observed {
+            self.surveyed_groups = survey.groups.len();
+            survey.groups.retain(|_, group| group.relation() != Relation::Unrelated);
+            shares::advance_drained(round, &copies, &self.progress, survey);
+        }
         let source = observed.as_ref().and_then(|result| result.as_ref().ok());
         let mut before = take(&mut self.progress);
         for copy in copies.values().filter(|copy| copy.linked.access != TopicAccess::Released) {
@@ -120,10 +131,13 @@ impl Planner {
             self.progress.insert(copy.linked.topic_id, progress);
         }
         let status = LinkStatus::stored(round.image, link, true);
-        let mut plan = Plan { offsets: None, steps: Vec::new(), status, pause_ms: ROUND_MS };
+        let (gone, steps) = (Vec::new(), Vec::new());
+        let mut plan = Plan { offsets: None, gone, steps, status, pause_ms: ROUND_MS };
         match link.phase {
             LinkPhase::Mirroring if link.state() == LinkState::FailingOver => {
-                plan.steps.extend(self.synced_at_ms.take().map(|at_ms| LinkStep::Synced { at_ms }));
+                let offsets_at_ms = self.groups.synced_at_ms;
+                let synced = self.synced_at_ms.take();
+                plan.steps.extend(synced.map(|at_ms| LinkStep::Synced { at_ms, offsets_at_ms }));
                 plan.steps.push(LinkStep::Stop(CutoverKind::Failover));
                 plan.pause_ms = CUTOVER_ROUND_MS;
             }
@@ -151,10 +165,7 @@ impl Planner {
             }
         }
         plan.pause_ms += count(plan.status.partition_count) / PARTITIONS_PER_MS;
-        plan.status.is_observed = true;
-        plan.status.group_count = self.survey.groups.len();
-        plan.status.problems = status::bounded(plan.status.problems.iter());
-        plan.status.blockers = status::bounded(plan.status.blockers.iter());
+        self.complete(&mut plan.status);
         plan
     }
 
@@ -173,6 +184,15 @@ impl Planner {
         self.promotion = Promotion::Waiting;
         self.groups.snapshot = None;
         self.next_survey_ms = None;
+    }
+
+    fn complete(&self, status: &mut LinkStatus) {
+        status.is_observed = true;
+        status.group_count = self.survey.groups.len();
+        status.offsets_synced_at_ms = self.groups.synced_at_ms.or(status.offsets_synced_at_ms);
+        status.warnings.extend_from_slice(&self.survey.warnings);
+        status.problems = status::bounded(status.problems.iter());
+        status.blockers = status::bounded(status.blockers.iter());
     }
 
     fn mirror(
@@ -219,7 +239,8 @@ impl Planner {
         if promotion != Promotion::Waiting {
             self.groups.snapshot = None;
         }
-        plan.offsets = self.groups.advance(round, copies, source, &status.problems);
+        plan.offsets = self.groups.advance(round, copies, &self.progress, source, &status.problems);
+        plan.gone = source.survey.iter().flat_map(|it| &it.gone).cloned().map(gone).collect();
         status.problems.extend(self.survey.problems.iter().chain(&self.groups.problems).cloned());
         let blocking = status.problems.iter().filter(|it| it.reason != Reason::GroupInUse);
         status.blockers.extend(blocking.chain(&self.group_blockers).cloned());
@@ -240,13 +261,14 @@ impl Planner {
 
     fn remember(&mut self, round: &Round<'_>, source: &Observation) {
         let Some(survey) = &source.survey else { return };
-        let interval_ms = SURVEY_MS + 2 * count(source.topics.len() + survey.groups.len());
+        let interval_ms = SURVEY_MS + 2 * count(source.topics.len() + self.surveyed_groups);
         let divisor = if round.link.state() == LinkState::Promoting { 4 } else { 1 };
         self.next_survey_ms = Some(round.now_ms + interval_ms / divisor);
         self.discovered = source.topics.keys().cloned().collect();
         self.selection.clone_from(&round.link.definition.topics);
         self.group_blockers = group_blockers(survey, &self.survey);
         self.survey.clone_from(survey);
+        self.survey.warnings.extend(shares::warnings(survey));
     }
 
     fn additions(
@@ -336,10 +358,18 @@ impl Planner {
         source: &Observation,
     ) -> Option<LinkStep> {
         let has_all = source.topics.keys().all(|name| copies.contains_key(name.as_str()));
-        let at_ms = self.progress.values().map(|it| it.caught_up_ms).min()?.filter(|_| has_all)?;
-        self.synced_at_ms = Some(at_ms);
-        let is_due = round.link.synced_at_ms.is_none_or(|stored_ms| at_ms - stored_ms >= SYNCED_MS);
-        is_due.then_some(LinkStep::Synced { at_ms })
+        let at_ms = self.progress.values().map(|it| it.caught_up_ms).min()?.filter(|_| has_all);
+        self.synced_at_ms = at_ms.or(self.synced_at_ms);
+        let is_due = |new_ms: Option<i64>, stored_ms: Option<i64>| {
+            new_ms.is_some_and(|new| stored_ms.is_none_or(|stored| new - stored >= SYNCED_MS))
+        };
+        let (stored_ms, offsets_at_ms) = (round.link.synced_at_ms, self.groups.synced_at_ms);
+        if !is_due(at_ms, stored_ms) && !is_due(offsets_at_ms, self.sent_offsets_at_ms) {
+            return None;
+        }
+        let at_ms = at_ms.max(stored_ms)?;
+        self.sent_offsets_at_ms = offsets_at_ms;
+        Some(LinkStep::Synced { at_ms, offsets_at_ms })
     }
 }
 
@@ -354,6 +384,10 @@ fn pinned(link: &Link, source: Observation) -> Result<Observation, Problem> {
         source.cluster_id
     );
     Err(problem(Reason::SourceClusterChanged, "", message))
+}
+
+fn gone(group: String) -> GroupOffsets {
+    GroupOffsets { group, is_gone: true, ..GroupOffsets::default() }
 }
 
 fn unfinished(topic: &str) -> Problem {

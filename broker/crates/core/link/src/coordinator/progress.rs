@@ -49,7 +49,7 @@ impl Progress {
             }
         }
         let ends: Option<Vec<i64>> = topic.ends.iter().map(|end| end.map(|it| it.offset)).collect();
-        let latest = ends.map(|ends| (round.wall_ms - (round.now_ms - round.started_ms), ends));
+        let latest = ends.map(|ends| (round.started_wall_ms(), ends));
         // A mark stays until it is reached, because under load the latest one may never be.
         for (at_ms, ends) in self.mark.take().into_iter().chain(latest) {
             if ends.iter().enumerate().all(|(index, end)| copy.verified_end(index) >= Some(*end)) {
@@ -60,10 +60,15 @@ impl Progress {
         }
     }
 
+    /// The source end that the coordinator has last read.
+    pub(super) fn observed_end(&self, partition: usize) -> Option<i64> {
+        self.ends.get(partition).copied().flatten()
+    }
+
     /// The highest source end that the coordinator or the partition's leader knows.
     pub(super) fn source_end(&self, copy: &TopicCopy<'_>, partition: usize) -> Option<i64> {
         let reported = copy.partitions.get(partition).and_then(|report| (*report)?.source_end);
-        self.ends.get(partition).copied().flatten().max(reported)
+        self.observed_end(partition).max(reported)
     }
 
     /// What keeps the topic from being promoted, with the first partition for each reason.
@@ -105,18 +110,18 @@ fn difference(copy: &TopicCopy<'_>, source: &SourceTopic, index: usize) -> Optio
     let report = copy.partitions.get(index).copied().flatten();
     let seen = report.and_then(|report| report.source_end.max(Some(report.log_end)));
     let source_end = source.end(index).map(|it| it.offset);
-    let (reason, mut message) = match (source_end, copy.verified_end(index)) {
+    let (reason, mut message) = match (source_end, report.map(|it| it.committed)) {
         (None, _) => (
             Reason::SourceUnreachable,
             format!("The end of {name}-{index} is unknown. Check its leader on the source."),
         ),
-        (_, None) => (
-            Reason::Lagging,
-            format!("The copy of {name}-{index} is not verified yet. Wait for its next fetch."),
-        ),
         (Some(end), Some(copied)) if copied < end => (
             Reason::Lagging,
             format!("{name}-{index} is copied up to offset {copied} of {end}. Wait for the rest."),
+        ),
+        _ if copy.verified_end(index).is_none() => (
+            Reason::Lagging,
+            format!("The copy of {name}-{index} is not verified yet. Wait for its next fetch."),
         ),
         (end, _) if seen > end => (
             Reason::SourceActive,
@@ -126,7 +131,12 @@ fn difference(copy: &TopicCopy<'_>, source: &SourceTopic, index: usize) -> Optio
     };
     // An empty fetch response does not prove a gap, so the copier cannot skip to the source's end.
     let policy = copy.linked.configs.get("cleanup.policy");
-    if reason == Reason::Lagging && policy.is_some_and(|it| it.contains("compact")) {
+    if reason == Reason::Lagging && report.is_some_and(|it| it.is_throttled) {
+        message.push_str(
+            " A quota of the source delays the copy: raise consumer_byte_rate or \
+             request_percentage of the link's user.",
+        );
+    } else if reason == Reason::Lagging && policy.is_some_and(|it| it.contains("compact")) {
         message.push_str(
             " If the copy does not advance, compaction may have removed the source's last batch: \
              produce a record, such as a tombstone for an unused key, to that source partition.",

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_metadata::link::{CutoverKind, LinkPhase, LinkStep, Problem, Reason, SCHEMAS_TOPIC};
 
-use super::observation::{SourceGroup, Survey};
+use super::observation::{Relation, SourceGroup, Survey};
 use super::round::{Copies, Round, problem};
 
 /// A promotion takes three consecutive rounds without a blocker.
@@ -38,7 +38,13 @@ pub(super) fn group_blockers(survey: &Survey, previous: &Survey) -> Vec<Problem>
     let blockers = survey.groups.iter().filter_map(|(id, group)| {
         // Consumers that assign partitions themselves commit without being members.
         let has_moved = previous.groups.get(id).is_some_and(|old| old.offsets != group.offsets);
-        let (reason, state) = if !group.is_empty {
+        let (reason, state) = if group.relation() == Relation::Unknown {
+            let message = format!(
+                "Group {id} has members on the source, and cannot be inspected. If this persists, \
+                 stop them, exclude the group, or grant the link's user Describe on its topics."
+            );
+            return Some(problem(Reason::GroupsActive, id, message));
+        } else if !group.is_empty {
             (Reason::GroupsActive, "is not empty")
         } else if group.is_unstable {
             (Reason::OpenTransactions, "has offsets in an open transaction")
@@ -50,7 +56,12 @@ pub(super) fn group_blockers(survey: &Survey, previous: &Survey) -> Vec<Problem>
         let message = format!("Group {id} {state} on the source. Stop its consumers, and wait.");
         Some(problem(reason, id, message))
     });
-    blockers.collect()
+    let uninspected = (survey.uninspected > 0).then(|| {
+        let count = survey.uninspected;
+        let message = format!("{count} groups of the source are not inspected yet. Wait for them.");
+        problem(Reason::Lagging, "", message)
+    });
+    blockers.chain(uninspected).collect()
 }
 
 /// Schemas are promoted last, because the source's producers may still register some.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use barnabas_metadata::link::{
-    BrokerReport, Link, LinkedTopic, PartitionReport, Problem, Reason, TopicAccess, TopicChange,
-    TopicStep,
+    BrokerReport, CopyGaps, Link, LinkedTopic, PartitionReport, Problem, Reason, TopicAccess,
+    TopicChange, TopicStep,
 };
 use barnabas_metadata::{Image, LiveConfig};
 
@@ -37,6 +37,8 @@ pub(super) struct TopicCopy<'a> {
     /// Stored or newly reported.
     pub fault: Option<&'a Problem>,
     pub needed_epoch: Option<i32>,
+    /// Stored or newly reported.
+    pub gaps: CopyGaps,
     /// By partition index.
     pub partitions: Vec<Option<&'a PartitionReport>>,
 }
@@ -50,19 +52,26 @@ pub fn problem(reason: Reason, subject: &str, message: impl Into<String>) -> Pro
 }
 
 impl<'a> Round<'a> {
+    /// Wall-clock time at `started_ms`.
+    pub(super) fn started_wall_ms(&self) -> i64 {
+        self.wall_ms - (self.now_ms - self.started_ms)
+    }
+
     pub(super) fn copies(&self) -> Copies<'a> {
         let mut copies = Copies::new();
         for linked in self.image.links.topics_of(&self.link.name) {
             let Some(topic) = self.image.topics.by_id(linked.topic_id) else { continue };
-            let (name, fault) = (&*topic.name, linked.fault.as_ref());
+            let (name, fault, gaps) = (&*topic.name, linked.fault.as_ref(), linked.gaps);
             let partitions = vec![None; topic.partitions.len()];
-            copies.insert(name, TopicCopy { name, linked, fault, needed_epoch: None, partitions });
+            let copy = TopicCopy { name, linked, fault, needed_epoch: None, gaps, partitions };
+            copies.insert(name, copy);
         }
         for report in self.reports.iter().flat_map(|report| &report.topics) {
             let Some(topic) = self.image.topics.by_id(report.topic_id) else { continue };
             let Some(copy) = copies.get_mut(&*topic.name) else { continue };
             let mut fault = report.fault.as_ref();
             copy.needed_epoch = copy.needed_epoch.max(report.needed_epoch);
+            copy.gaps = copy.gaps.union(report.gaps);
             for partition in &report.partitions {
                 let epoch = topic.partition(partition.partition).map(|it| it.leader_epoch);
                 if epoch == Some(partition.leader_epoch)

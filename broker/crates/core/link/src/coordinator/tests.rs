@@ -1,4 +1,6 @@
+mod first_copy;
 mod fixture;
+mod groups;
 
 use barnabas_metadata::link::*;
 use barnabas_wire::Uuid;

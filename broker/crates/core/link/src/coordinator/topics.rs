@@ -93,18 +93,24 @@ pub(super) fn following_steps(
     {
         steps.push(TopicStep::Grow { partitions });
     }
-    let Some(source_configs) = source_configs else { return steps };
+    let (is_marked, gaps) = (copy.linked.first_copy_ms.is_some(), copy.gaps);
+    let interval_ms = source_configs
+        .and_then(configs::tombstone_retention_ms)
+        .map(|retention_ms| (retention_ms / 8).clamp(CAUGHT_UP_MS.0, CAUGHT_UP_MS.1));
     // Precedes Configure, so that a topic that becomes compacted does not appear to be behind.
-    if let Some(retention_ms) = configs::tombstone_retention_ms(source_configs)
-        && let Some(at_ms) = progress.caught_up_ms
-        && at_ms - copy.linked.caught_up_ms
-            >= (retention_ms / 8).clamp(CAUGHT_UP_MS.0, CAUGHT_UP_MS.1)
+    if let Some(at_ms) = progress.caught_up_ms
+        && (is_marked || interval_ms.is_some_and(|it| at_ms - copy.linked.caught_up_ms >= it))
     {
-        steps.push(TopicStep::CaughtUp { at_ms });
+        steps.push(TopicStep::CaughtUp { at_ms, gaps });
     }
     let current = &copy.linked.configs;
-    let desired = configs::desired(round, copy.name, source_configs, Some(current), problems);
+    let desired = source_configs
+        .and_then(|source| configs::desired(round, copy.name, source, Some(current), problems));
     steps.extend(desired.filter(|desired| desired != current).map(TopicStep::Configure));
+    // Comes last, because a controller of release 0.4.0 never stores it.
+    if is_marked && gaps != copy.linked.gaps {
+        steps.push(TopicStep::CaughtUp { at_ms: 0, gaps });
+    }
     steps
 }
 

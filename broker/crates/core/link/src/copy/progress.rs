@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use barnabas_metadata::link::{Cutover, Problem};
+use barnabas_metadata::link::{CopyGaps, Cutover, Problem};
 
 /// How long a fetch counts as evidence of the source's state.
 const VERIFIED_MS: i64 = 5_000;
@@ -22,6 +22,8 @@ pub struct Progress {
     pub needed_epoch: Option<i32>,
     /// Why copying has stopped for good.
     pub fault: Option<Problem>,
+    /// What the first copy went past, or waits to go past.
+    pub gaps: CopyGaps,
     /// The committed seal.
     pub sealed: Option<Cutover>,
     verified_ms: Option<i64>,
@@ -39,7 +41,8 @@ impl Progress {
     /// The state for the next local leader epoch, in which the log may differ.
     #[must_use]
     pub fn for_next_epoch(&self) -> Self {
-        Self { source_end: self.source_end, started_ms: self.started_ms, ..Self::default() }
+        let Self { source_end, gaps, started_ms, .. } = *self;
+        Self { source_end, gaps, started_ms, ..Self::default() }
     }
 
     /// Records that a fetch sent at `sent_ms` found the copy to be a prefix of the source.

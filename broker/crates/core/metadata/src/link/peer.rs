@@ -3,7 +3,7 @@
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
-use crate::link_state::{Cutover, Problem, uuid_text};
+use crate::link_state::{CopyGaps, Cutover, Problem, uuid_text};
 
 /// The partitions of one link that a broker leads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +26,9 @@ pub struct TopicReport {
     pub fault: Option<Problem>,
     /// A source epoch that the epoch floor must exceed.
     pub needed_epoch: Option<i32>,
+    /// What the first copy went past, or waits to go past.
+    #[serde(default)]
+    pub gaps: CopyGaps,
     /// The partitions that the broker leads.
     pub partitions: Vec<PartitionReport>,
 }
@@ -48,6 +51,9 @@ pub struct PartitionReport {
     pub is_unused: bool,
     /// Whether the latest fetch showed that the copy is a prefix of the source.
     pub is_verified: bool,
+    /// Whether a quota of the source has recently delayed the leader's fetches.
+    #[serde(default)]
+    pub is_throttled: bool,
     /// The last known end offset of the source.
     pub source_end: Option<i64>,
     /// How far the copy is behind the source.
@@ -64,6 +70,9 @@ pub struct GroupOffsets {
     pub group: String,
     /// Whether the offsets are the start offsets of a share group.
     pub is_share: bool,
+    /// Whether the group's coordinator in the source has confirmed that it does not exist.
+    #[serde(default)]
+    pub is_gone: bool,
     /// The offsets in linked topics.
     pub offsets: Vec<SyncedOffset>,
 }

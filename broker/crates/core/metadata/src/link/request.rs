@@ -1,11 +1,12 @@
-//! The requests that change links in the controller.
+//! The requests that change links in the controller. A controller of release 0.4.0 ignores unknown
+//! fields, but rejects a whole request with an unknown step.
 
 use std::collections::BTreeMap;
 
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
-use crate::link_state::{Cutover, CutoverKind, LinkDefinition, Problem, uuid_text};
+use crate::link_state::{CopyGaps, Cutover, CutoverKind, LinkDefinition, Problem, uuid_text};
 
 /// Maximum changes in one [`LinkStep::Topics`].
 pub const MAX_CHANGES: usize = 1_000;
@@ -73,6 +74,9 @@ pub enum LinkStep {
     Synced {
         /// The copy has everything that the source had at this time.
         at_ms: i64,
+        /// When the copied group offsets were read.
+        #[serde(default)]
+        offsets_at_ms: Option<i64>,
     },
     /// Begins the cut-over, irreversibly.
     Stop(CutoverKind),
@@ -117,10 +121,13 @@ pub enum TopicStep {
     },
     /// Replaces all configs that the link has set.
     Configure(BTreeMap<String, String>),
-    /// Records that the copy was complete.
+    /// Records when the copy was complete, which ends a first copy.
     CaughtUp {
-        /// The wall-clock time.
+        /// The wall-clock time, or 0 to record only the gaps.
         at_ms: i64,
+        /// Added to the stored ones.
+        #[serde(default)]
+        gaps: CopyGaps,
     },
     /// Stops copying permanently. The first fault is kept.
     Fail(Problem),

@@ -2,10 +2,12 @@
 
 use crate::METADATA_TOPIC;
 use crate::image::is_internal;
-use crate::link_state::{LinkDefinition, Selection};
+use crate::link_state::{LinkDefinition, LinkedTopic, Selection};
 
 /// The Schema Registry's topic, which needs a link of its own.
 pub const SCHEMAS_TOPIC: &str = "_schemas";
+/// The approval of a first copy that may lack tombstones or markers.
+pub const COMPACTION_VERIFIED: &str = "compaction=verified";
 /// Apache Kafka's tiered storage state, which its brokers do not list as internal.
 const REMOTE_LOG_TOPIC: &str = "__remote_log_metadata";
 
@@ -31,6 +33,19 @@ impl LinkDefinition {
     #[must_use]
     pub fn follows_log_start(&self, name: &str) -> bool {
         name != SCHEMAS_TOPIC && any_matches(&self.follow_log_start, name)
+    }
+
+    /// Whether the user has approved `change`, which is `KEY=VALUE`, for a topic.
+    #[must_use]
+    pub fn approves(&self, name: &str, change: &str) -> bool {
+        let mut approvals = self.approvals.iter().filter_map(|it| it.split_once(':'));
+        approvals.any(|(pattern, approved)| approved == change && glob_matches(pattern, name))
+    }
+
+    /// Whether a copy may lack tombstones or markers, and the user has not accepted it.
+    #[must_use]
+    pub fn awaits_verification(&self, name: &str, topic: &LinkedTopic) -> bool {
+        topic.gaps.may_miss_removals && !self.approves(name, COMPACTION_VERIFIED)
     }
 }
 

@@ -103,3 +103,62 @@ fn keeps_cutovers_until_topic_is_deleted() {
     // The snapshot of an older release still has the entries.
     assert_eq!(apply(&deleted, &records).0.links, Image::default().links);
 }
+
+#[test]
+fn first_copy_ends_even_if_release_0_4_0_keeps_its_mark() {
+    let marked = LinkedTopic { first_copy_ms: Some(50), ..LinkedTopic::default() };
+    for (synced_at_ms, phase, is_first) in [
+        (None, LinkPhase::Mirroring, true),
+        (Some(49), LinkPhase::Finished(CutoverKind::Failover), true),
+        (Some(50), LinkPhase::Mirroring, false),
+        (None, LinkPhase::Finished(CutoverKind::Promotion), false),
+    ] {
+        let link = Link { phase, synced_at_ms, ..Link::default() };
+        assert_eq!(link.is_first_copy(&marked), is_first, "{link:?}");
+        assert!(!link.is_first_copy(&LinkedTopic::default()));
+    }
+}
+
+#[test]
+fn reads_messages_of_release_0_4_0() {
+    fn without<T: serde::Serialize + serde::de::DeserializeOwned>(value: &T, new: &[&str]) -> T {
+        let mut json = serde_json::to_value(value).unwrap();
+        json.as_object_mut().unwrap().retain(|name, _| !new.contains(&name.as_str()));
+        serde_json::from_value(json).unwrap()
+    }
+    let marked = LinkedTopic { first_copy_ms: Some(50), ..LinkedTopic::default() };
+    assert_eq!(without(&marked, &["firstCopyMs", "gaps"]), LinkedTopic::default());
+    without(&LinkStatus::default(), &["warnings", "offsetsSyncedAtMs"]);
+    without(&TopicReport::default(), &["gaps"]);
+    without(&PartitionReport::default(), &["isThrottled"]);
+    without(&GroupOffsets::default(), &["isGone"]);
+    serde_json::from_str::<TopicStep>(r#"{"caughtUp":{"atMs":1}}"#).unwrap();
+    serde_json::from_str::<LinkStep>(r#"{"synced":{"atMs":1}}"#).unwrap();
+    assert_eq!(Reason::ALL.len(), 26, "0.4.0 cannot parse a status or report with a new reason");
+}
+
+#[test]
+fn reports_gaps_of_first_copy_without_coordinator() {
+    let mut link = Link { name: "old".to_owned(), synced_at_ms: Some(1), ..Link::default() };
+    let reasons = |link: &Link, access| {
+        let topic = LinkedTopic {
+            topic_id: ID,
+            link: "old".to_owned(),
+            access,
+            first_copy_ms: Some(2),
+            gaps: CopyGaps { has_skipped: true, may_miss_removals: true },
+            ..LinkedTopic::default()
+        };
+        let status = LinkStatus::stored(&apply(&with_topic(), &[topic.record()]).0, link, false);
+        let problems = status.problems.iter().map(|it| it.reason.as_str());
+        let warnings = status.warnings.iter().map(|it| it.reason.as_str());
+        problems.chain(["|"]).chain(warnings).collect::<Vec<_>>().join(" ")
+    };
+    let warnings = "| FirstCopyIncomplete RecordsSkipped";
+    assert_eq!(reasons(&link, TopicAccess::Mirroring), format!("CompactionMissed {warnings}"));
+    assert_eq!(reasons(&link, TopicAccess::Released), format!("{warnings} CompactionMissed"));
+    link.definition = definition("old:1", "t");
+    link.definition.approvals = vec![format!("t:{COMPACTION_VERIFIED}")];
+    assert_eq!(link.definition.validate(), Ok(()));
+    assert_eq!(reasons(&link, TopicAccess::Mirroring), warnings);
+}

@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use super::selection::{SCHEMAS_TOPIC, is_cluster_state};
+use super::selection::{COMPACTION_VERIFIED, SCHEMAS_TOPIC, is_cluster_state};
 use crate::config::{self, AlterOp, Scope};
 use crate::link_state::LinkDefinition;
 
@@ -95,7 +95,9 @@ impl LinkDefinition {
             let (pattern, change) = approval.split_once(':').ok_or_else(invalid)?;
             let (name, value) = change.split_once('=').ok_or_else(invalid)?;
             validate_topic_pattern(pattern)?;
-            validate_config(name, value)?;
+            if change != COMPACTION_VERIFIED {
+                validate_config(name, value)?;
+            }
         }
         Ok(())
     }

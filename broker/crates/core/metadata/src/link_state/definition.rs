@@ -26,7 +26,8 @@ pub struct LinkDefinition {
     pub throttle_bytes_per_second: Option<u64>,
     /// How long the source's end offsets must be unchanged before a promotion.
     pub quiet_period_ms: i64,
-    /// Accepted config changes that keep less data, as `PATTERN:KEY=VALUE`.
+    /// Accepted config changes that keep less data, as `PATTERN:KEY=VALUE`, and verified first
+    /// copies, as `PATTERN:compaction=verified`.
     pub approvals: Vec<String>,
     /// Has no effect once a cut-over has begun.
     pub state: DesiredState,

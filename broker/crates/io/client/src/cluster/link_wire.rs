@@ -59,6 +59,12 @@ pub enum LinkCall {
         /// Groups that the receiver coordinates.
         groups: Vec<GroupOffsets>,
     },
+    /// Between brokers: returns the receiver's groups whose copied offsets would change if the
+    /// source no longer had the group. Release 0.4.0 rejects the call.
+    ExpirableGroups {
+        /// The link.
+        name: String,
+    },
     /// From a broker to the active controller: returns the `LinkResponse`.
     Controller(LinkRequest),
 }

@@ -8,8 +8,8 @@ use barnabas_client::cluster::Client;
 use barnabas_link::coordinator::{Observation, Plan, Planner, Query, Round, problem};
 use barnabas_metadata::Image;
 use barnabas_metadata::link::{
-    BrokerReport, Link, LinkPhase, LinkRequest, LinkState, LinkStep, Problem, Reason, TopicChange,
-    TopicStep,
+    BrokerReport, GroupOffsets, Link, LinkPhase, LinkRequest, LinkState, LinkStep, Problem, Reason,
+    TopicChange, TopicStep,
 };
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
@@ -24,6 +24,8 @@ const IMAGE_TIMEOUT: Duration = Duration::from_secs(2);
 const CYCLE_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds a round even if the source keeps a response trickling.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(120);
+/// How often the groups with copied offsets are checked against the source.
+const EXPIRY_INTERVAL_MS: i64 = 600_000;
 
 struct Driver<'a> {
     context: &'a LinkContext,
@@ -36,6 +38,7 @@ struct Driver<'a> {
     revision: Option<i64>,
     /// Why the controller rejected the source's cluster id.
     pin_rejection: Option<Problem>,
+    next_expiry_ms: Option<i64>,
 }
 
 /// Coordinates a link for as long as it is this broker's. Returns `name`.
@@ -49,6 +52,7 @@ pub(super) async fn run(context: &LinkContext, board: &Board, name: String) -> S
         client: None,
         revision: None,
         pin_rejection: None,
+        next_expiry_ms: None,
     };
     while let Some(link) = Board::assigned(context, &name) {
         // An edit interrupts every wait, so a failover never waits for the source.
@@ -70,7 +74,8 @@ impl Driver<'_> {
         if self.revision != Some(link.revision) {
             return self.claim(link).await;
         }
-        let Some(Plan { offsets, steps, mut status, pause_ms }) = self.plan(link).await else {
+        let Some(Plan { offsets, gone, steps, mut status, pause_ms }) = self.plan(link).await
+        else {
             return;
         };
         status.problems.extend(self.pin_rejection.take());
@@ -97,7 +102,25 @@ impl Driver<'_> {
                 break;
             }
         }
+        if link.state() == LinkState::Mirroring {
+            self.expire_offsets(link, gone).await;
+        }
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;
+    }
+
+    /// Passes on the confirmations of `gone`, and finds the groups for later surveys to confirm.
+    async fn expire_offsets(&mut self, link: &Link, gone: Vec<GroupOffsets>) {
+        let (cluster, now_ms) = (&self.context.cluster, self.now_ms());
+        if !gone.is_empty() {
+            cluster.sync_offsets(link.name.clone(), link.revision, gone).await;
+        }
+        if self.next_expiry_ms <= Some(now_ms)
+            && self.observer.groups.expirable.is_empty()
+            && !link.definition.groups.include.is_empty()
+        {
+            self.observer.groups.expirable = cluster.expirable_groups(link.name.clone()).await;
+            self.next_expiry_ms = Some(now_ms + EXPIRY_INTERVAL_MS);
+        }
     }
 
     /// Fences earlier coordinators, or waits until the image has this coordinator's revision.
@@ -107,7 +130,7 @@ impl Driver<'_> {
         }
         self.planner.reset();
         self.observer.rebootstrap();
-        self.client = None;
+        (self.client, self.next_expiry_ms) = (None, None);
         if matches!(link.phase, LinkPhase::Finished(_)) {
             self.revision = Some(link.revision);
         } else if !self.send(link, LinkStep::Claim).await {

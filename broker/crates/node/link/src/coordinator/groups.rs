@@ -1,4 +1,4 @@
-//! Finds the selected groups of the source.
+//! Finds the groups of the source.
 //!
 //! Each broker is asked for the groups that it lists. FindCoordinator is avoided, because it
 //! creates `__consumer_offsets` on a source that has none.
@@ -6,54 +6,141 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::{Client, ClientError, Metadata, Rejection};
-use barnabas_link::coordinator::{SourceGroup, Survey, problem};
+use barnabas_client::cluster::{Client, ClientError, Rejection};
+use barnabas_link::coordinator::{
+    GroupProtocol, Relation, SourceGroup, Survey, UnselectedGroups, problem,
+};
 use barnabas_metadata::link::{DesiredState, LinkDefinition, Problem, Reason, glob_matches};
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::ListGroupsRequest;
-use futures::future::join_all;
+use barnabas_wire::api::{DescribeClusterRequest, ListGroupsRequest};
+use futures::future::{join_all, try_join_all};
 
 use super::commits::{self, Commits};
 use super::failure::{check, failure};
+use super::inspection::Inspector;
+use super::subscriptions::protocol;
 
 const WHAT: &str = "groups";
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const MAX_GROUPS: usize = 100_000;
 /// Twice the default, for a source that hides the partitions of its offsets topic.
 const ASSUMED_PARTITIONS: usize = 100;
+/// The expirable groups that one survey looks up.
+const LOOKUPS_MAX: usize = 1_000;
+/// The ACL operation `Describe` in a set of authorized operations.
+const DESCRIBE: i32 = 1 << 8;
 
 type Groups = BTreeMap<String, SourceGroup>;
+
+/// The groups that each broker lists.
+type Listings<'a> = Vec<(&'a PeerAddress, Groups)>;
 
 /// Remembers the groups, because no broker lists a group while its coordinator moves.
 #[derive(Debug, Default)]
 pub(super) struct GroupFinder {
-    /// Whether each group is a share group.
+    /// Whether each selected group is a share group.
     known: BTreeMap<String, bool>,
+    unselected: UnselectedGroups,
+    /// Whether the link's user is known to get unfiltered listings.
+    sees_all: bool,
+    /// Groups with copied offsets that are yet to be looked up in the source.
+    pub expirable: Vec<String>,
 }
 
 impl GroupFinder {
-    /// Reads the groups and their offsets. `metadata` has all topics.
-    pub(super) async fn read(
-        &mut self,
-        client: &Client,
-        metadata: &Metadata,
-        definition: &LinkDefinition,
-    ) -> Survey {
+    /// Reads the groups and their offsets.
+    pub(super) async fn read(&mut self, inspector: Inspector<'_>) -> Survey {
+        let Inspector { client, metadata, definition } = inspector;
         let mut survey = Survey::default();
-        if definition.groups.include.is_empty() {
-            return survey;
-        }
-        let offsets_topic = metadata.topics.get(OFFSETS_TOPIC);
-        if let Some(topic) = offsets_topic
+        if let Some(topic) = metadata.topics.get(OFFSETS_TOPIC)
             && topic.partitions.iter().any(|it| !metadata.brokers.contains_key(&it.leader_id))
         {
             survey.problems.extend(unavailable());
         }
         let mut calls = Vec::new();
         for broker in metadata.brokers.values() {
-            calls.push(list(client, broker, definition));
+            calls.push(list(client, broker));
         }
-        let listings = successes(join_all(calls).await, &mut survey);
+        let (mut selected, mut others) = (Listings::new(), Listings::new());
+        for (broker, groups) in successes(join_all(calls).await, &mut survey) {
+            let (matching, rest) =
+                groups.into_iter().partition(|it| definition.groups.matches(&it.0));
+            selected.push((broker, matching));
+            others.push((broker, rest));
+        }
+        let is_complete = survey.problems.is_empty();
+        Box::pin(self.read_unselected(inspector, others, is_complete)).await;
+        self.unselected.report(self.sees_all, &mut survey);
+        if definition.groups.include.is_empty() {
+            // The link copies no offsets, so it does not depend on the coordinators.
+            survey.problems.clear();
+            self.expirable.clear();
+            return survey;
+        }
+        if is_complete && definition.state == DesiredState::Mirroring {
+            survey.gone = Box::pin(self.find_gone(inspector, &selected)).await;
+        }
+        Box::pin(self.read_selected(inspector, selected, survey)).await
+    }
+
+    async fn read_unselected(
+        &mut self,
+        inspector: Inspector<'_>,
+        listings: Listings<'_>,
+        is_complete: bool,
+    ) {
+        if let Some((broker, _)) = listings.first()
+            && let Ok(is_allowed) = may_describe_cluster(inspector.client, broker).await
+        {
+            self.sees_all = is_allowed;
+        }
+        let listed = listings.iter().flat_map(|it| it.1.keys()).map(String::as_str).collect();
+        let due = self.unselected.next(inspector.definition, &listed, is_complete);
+        let mut calls = Vec::new();
+        for (broker, mut groups) in listings {
+            groups.retain(|id, _| due.contains(id));
+            calls.push(inspector.inspect(broker, groups));
+        }
+        let responses = join_all(calls).await;
+        let mut relations = BTreeMap::new();
+        for (id, (group, code)) in responses.into_iter().flatten().flatten() {
+            if code.is_none() {
+                relations.insert(id, group.relation());
+            }
+        }
+        for id in &due {
+            self.unselected.record(id, relations.get(id).copied().unwrap_or(Relation::Unknown));
+        }
+    }
+
+    /// Asks every broker for some of the expirable groups that none of them lists.
+    async fn find_gone(
+        &mut self,
+        inspector: Inspector<'_>,
+        listings: &Listings<'_>,
+    ) -> Vec<String> {
+        let Inspector { client, definition, .. } = inspector;
+        self.expirable.retain(|id| {
+            definition.groups.matches(id) && listings.iter().all(|it| !it.1.contains_key(id))
+        });
+        let ids = self.expirable.split_off(self.expirable.len().saturating_sub(LOOKUPS_MAX));
+        let mut calls = Vec::new();
+        for (broker, _) in listings {
+            let groups = ids.iter().map(|id| (id.clone(), SourceGroup::default())).collect();
+            calls.push(commits::read(client, broker, definition, groups));
+        }
+        let Ok(responses) = try_join_all(calls).await else { return Vec::new() };
+        ids.into_iter().filter(|id| is_gone(id, &responses)).collect()
+    }
+
+    async fn read_selected(
+        &mut self,
+        inspector: Inspector<'_>,
+        listings: Listings<'_>,
+        mut survey: Survey,
+    ) -> Survey {
+        let Inspector { client, metadata, definition } = inspector;
+        let offsets_topic = metadata.topics.get(OFFSETS_TOPIC);
         let listed: BTreeSet<String> =
             listings.iter().flat_map(|it| it.1.keys()).cloned().collect();
         let unlisted = self.unlisted(&listed, definition);
@@ -71,7 +158,7 @@ impl GroupFinder {
             self.known.extend(groups.iter().map(|(id, group)| (id.clone(), group.is_share)));
             groups.extend(unlisted.clone());
             groups.extend(probes.clone());
-            calls.push(commits::read(client, broker, definition, groups));
+            calls.push(inspector.inspect(broker, groups));
         }
         let mut responses = successes(join_all(calls).await, &mut survey);
         if lacks_coordinator(&responses, offsets_topic.is_some()) {
@@ -137,18 +224,34 @@ impl GroupFinder {
 async fn list<'a>(
     client: &Client,
     broker: &'a PeerAddress,
-    definition: &LinkDefinition,
 ) -> Result<(&'a PeerAddress, Groups), ClientError> {
     // Version 4 adds the state.
     let response = client.send_in(broker, 4, 5, ListGroupsRequest::default()).await?;
     Rejection::check(format!("broker {}", broker.id), response.error_code, None)?;
-    let selected = response.groups.into_iter().filter(|it| definition.groups.matches(&it.group_id));
-    let groups = selected.map(|it| {
-        let is_share = it.group_type.eq_ignore_ascii_case("share");
+    let groups = response.groups.into_iter().map(|it| {
+        let protocol = Some(protocol(&it));
+        let is_share = protocol == Some(GroupProtocol::Share);
         let is_empty = matches!(it.group_state.to_ascii_lowercase().as_str(), "empty" | "dead");
-        (it.group_id, SourceGroup { is_share, is_empty, ..SourceGroup::default() })
+        (it.group_id, SourceGroup { is_share, protocol, is_empty, ..SourceGroup::default() })
     });
     Ok((broker, groups.collect()))
+}
+
+/// Without this permission, ListGroups omits the groups that the user may not describe.
+async fn may_describe_cluster(client: &Client, broker: &PeerAddress) -> Result<bool, ClientError> {
+    let request = DescribeClusterRequest {
+        include_cluster_authorized_operations: true,
+        ..DescribeClusterRequest::default()
+    };
+    Ok(client.send(broker, request).await?.cluster_authorized_operations & DESCRIBE != 0)
+}
+
+/// Whether a broker coordinates an unlisted group, and none has an offset or an error for it.
+fn is_gone(id: &str, responses: &[BTreeMap<String, Commits>]) -> bool {
+    let responses = responses.iter().filter_map(|it| it.get(id));
+    let mut served = responses.filter(|it| it.1 != ErrorCode::NOT_COORDINATOR).peekable();
+    served.peek().is_some()
+        && served.all(|(group, code)| code.is_none() && *group == SourceGroup::default())
 }
 
 /// Group ids with consecutive hash codes, one for each partition of the offsets topic. A promotion
@@ -235,11 +338,28 @@ mod tests {
 
     #[test]
     fn reports_vanished_group_until_its_coordinator_responds() {
-        let mut finder = GroupFinder { known: BTreeMap::from([("g".to_owned(), false)]) };
+        let known = BTreeMap::from([("g".to_owned(), false)]);
+        let mut finder = GroupFinder { known, ..GroupFinder::default() };
         let other = ErrorCode::NOT_COORDINATOR;
         assert_eq!(reasons(&mut finder, &[other, other]), [Reason::SourceUnreachable]);
         assert!(reasons(&mut finder, &[other, ErrorCode::NONE]).is_empty());
         assert!(reasons(&mut finder, &[other, other]).is_empty());
+    }
+
+    #[test]
+    fn only_coordinator_confirms_that_group_is_gone() {
+        let (other, none) = (ErrorCode::NOT_COORDINATOR, ErrorCode::NONE);
+        for (codes, has_other_offsets, expected) in [
+            ([other, none], false, true),
+            ([other, none], true, false),
+            ([other, other], false, false),
+            ([none, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS], false, false),
+            ([other, ErrorCode::GROUP_AUTHORIZATION_FAILED], false, false),
+        ] {
+            let group = SourceGroup { has_other_offsets, ..SourceGroup::default() };
+            let responses = codes.map(|it| BTreeMap::from([("g".to_owned(), (group.clone(), it))]));
+            assert_eq!(is_gone("g", &responses), expected, "{codes:?}");
+        }
     }
 
     #[test]

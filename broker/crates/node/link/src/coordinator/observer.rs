@@ -15,6 +15,7 @@ use barnabas_wire::api::describe_configs::DescribeConfigsResource;
 use super::ends;
 use super::failure::{check, failure};
 use super::groups::GroupFinder;
+use super::inspection::Inspector;
 
 const CONFIGS: &str = "topic configs";
 const TOPICS_PER_REQUEST: usize = 500;
@@ -26,7 +27,7 @@ pub(super) struct Observer {
     /// Brokers take turns, so that the stale metadata of one does not persist.
     contact: Option<PeerAddress>,
     turn: usize,
-    groups: GroupFinder,
+    pub groups: GroupFinder,
 }
 
 impl Observer {
@@ -50,7 +51,8 @@ impl Observer {
             };
             names.extend(all.topics.keys().filter(|it| link.definition.selects_topic(it)).cloned());
             if needs_survey {
-                source.survey = Some(self.groups.read(client, &all, &link.definition).await);
+                let inspector = Inspector { client, metadata: &all, definition: &link.definition };
+                source.survey = Some(Box::pin(self.groups.read(inspector)).await);
             }
         }
         let Some(metadata) = self.metadata(client, link, Some(&names), &mut source).await? else {

@@ -7,12 +7,10 @@ use std::time::Duration;
 use barnabas_client::cluster::{Client, Metadata, metadata_request};
 use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError};
 use barnabas_link::copy::{check_cluster, rejection};
-use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::image::{ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::link::Problem;
 use barnabas_replication::FetchTimeout;
-use barnabas_wire::api::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
-};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::{ApiKey, ErrorCode, Request, VersionRange};
 
 use crate::failure::failure;
@@ -107,27 +105,36 @@ impl SourceConnection {
         if let Some(retention_ms) = self.delete_retentions_ms.get(topic) {
             return Ok(*retention_ms);
         }
-        let resources = vec![DescribeConfigsResource {
-            resource_type: ConfigResourceType::Topic.value(),
-            resource_name: topic.to_owned(),
-            configuration_keys: Some(vec![CLEANUP_POLICY.to_owned(), DELETE_RETENTION.to_owned()]),
-        }];
-        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
-        let result = self.call(CONFIG_VERSIONS, &request).await?.results.pop().unwrap_or_default();
-        let Some(retention_ms) = parse_delete_retention_ms(&result) else {
-            let code = result.error_code;
-            let code = if code.is_none() { ErrorCode::INVALID_CONFIG } else { code };
-            return Err(rejection(topic, code));
-        };
+        let configs = self.configs(topic, &[CLEANUP_POLICY, DELETE_RETENTION]).await?;
+        let retention_ms = parse_delete_retention_ms(&configs)
+            .ok_or_else(|| rejection(topic, ErrorCode::INVALID_CONFIG))?;
         self.delete_retentions_ms.insert(topic.to_owned(), retention_ms);
         Ok(retention_ms)
     }
+
+    /// The current effective values of a topic's configs.
+    pub(super) async fn configs(
+        &mut self,
+        topic: &str,
+        keys: &[&str],
+    ) -> Result<ResourceConfigs, Problem> {
+        let resources = vec![DescribeConfigsResource {
+            resource_type: ConfigResourceType::Topic.value(),
+            resource_name: topic.to_owned(),
+            configuration_keys: Some(keys.iter().copied().map(str::to_owned).collect()),
+        }];
+        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
+        let result = self.call(CONFIG_VERSIONS, &request).await?.results.pop().unwrap_or_default();
+        if !result.error_code.is_none() {
+            return Err(rejection(topic, result.error_code));
+        }
+        Ok(result.configs.into_iter().filter_map(|it| Some((it.name, it.value?))).collect())
+    }
 }
 
-fn parse_delete_retention_ms(result: &DescribeConfigsResult) -> Option<i64> {
-    let value = |name: &str| result.configs.iter().find(|it| it.name == name)?.value.as_deref();
-    if value(CLEANUP_POLICY)?.contains("compact") {
-        value(DELETE_RETENTION)?.parse().ok()
+fn parse_delete_retention_ms(configs: &ResourceConfigs) -> Option<i64> {
+    if configs.get(CLEANUP_POLICY)?.contains("compact") {
+        configs.get(DELETE_RETENTION)?.parse().ok()
     } else {
         Some(i64::MAX)
     }

@@ -6,6 +6,7 @@ mod response;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_link::copy::{Cursor, Fault, LocalLog};
@@ -149,6 +150,9 @@ impl Lane {
         self.sent_ms = self.state.now_ms();
         let response = self.source.call(versions, &request).await?;
         let quota_ms = i64::from(response.throttle_time_ms);
+        if quota_ms > 0 {
+            self.state.quota_end_ms.fetch_max(self.state.now_ms() + quota_ms, Ordering::Relaxed);
+        }
         if response.error_code != ErrorCode::NONE {
             sleep_ms(quota_ms).await;
             return self.on_rejected(response.error_code, request.session_epoch > 0);

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_link::copy::Progress;
 use barnabas_metadata::Image;
-use barnabas_metadata::link::{Link, LinkedTopic, TopicAccess};
+use barnabas_metadata::link::{COPY_GAPS_LEVEL, Link, LinkedTopic, TopicAccess};
 use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Unpoisoned;
 
@@ -24,6 +24,9 @@ pub(super) struct LedPartition {
     pub(super) leader_epoch: i32,
     pub(super) is_fetched: bool,
     pub(super) follows_log_start: bool,
+    pub(super) is_first_copy: bool,
+    /// Whether the copy continues if it may miss tombstones. The user must then verify it.
+    pub(super) may_miss_removals: bool,
     progress: Arc<Mutex<Progress>>,
 }
 
@@ -39,6 +42,8 @@ impl Plan {
                 && link.source_cluster_id.as_ref() == Some(&linked.source_cluster_id)
                 && link.definition.selects_topic(&topic.name);
             let follows_log_start = is_fetched && link.definition.follows_log_start(&topic.name);
+            let is_first_copy = link.is_first_copy(linked);
+            let may_miss_removals = is_first_copy && image.extensions_level() >= COPY_GAPS_LEVEL;
             for (index, partition) in topic.partitions.iter().filter(|it| it.1.leader == node_id) {
                 let key = PartitionKey { topic: topic.id, partition: *index };
                 let leader_epoch = partition.leader_epoch;
@@ -54,6 +59,8 @@ impl Plan {
                     leader_epoch,
                     is_fetched,
                     follows_log_start,
+                    is_first_copy,
+                    may_miss_removals,
                     progress,
                 };
                 partitions.insert(key, Arc::new(led));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use barnabas_metadata::link::{
     BrokerReport, Cutover, PartitionReport, Reason, TopicAccess, TopicReport,
@@ -10,11 +11,14 @@ use barnabas_metadata::link::{
 use super::state::CopierState;
 
 const PROBLEMS_MAX: usize = 20;
+/// How long a quota is reported after its delay. A source alternates delays and full responses.
+const QUOTA_REPORT_MS: i64 = 30_000;
 
 impl CopierState {
     pub(crate) fn report(&self) -> BrokerReport {
         let (plan, now_ms) = (self.plan(), self.now_ms());
         let (mut topics, mut problems) = (BTreeMap::new(), BTreeMap::new());
+        let is_throttled = self.quota_end_ms.load(Ordering::Relaxed) > now_ms - QUOTA_REPORT_MS;
         for led in plan.partitions.values() {
             let Some((_, copy)) = self.replica(led) else { continue };
             let mut progress = led.progress();
@@ -29,6 +33,7 @@ impl CopierState {
             if topic.fault.is_none() {
                 topic.fault.clone_from(&progress.fault);
             }
+            topic.gaps = topic.gaps.union(progress.gaps);
             let needed_epoch = progress.needed_epoch.filter(|epoch| *epoch >= copy.epoch_floor);
             topic.needed_epoch = topic.needed_epoch.max(needed_epoch);
             topic.partitions.push(PartitionReport {
@@ -39,6 +44,7 @@ impl CopierState {
                 has_open_transaction: copy.has_open_transaction,
                 is_unused: copy.is_unused,
                 is_verified: led.is_fetched && progress.is_verified(now_ms),
+                is_throttled,
                 source_end,
                 lag_ms: progress.lag_ms(now_ms),
                 sealed: progress.sealed.map(|cutover| Cutover { source_end, ..cutover }),

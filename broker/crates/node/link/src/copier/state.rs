@@ -1,6 +1,6 @@
 //! The state that the tasks of a copier share.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use barnabas_metadata::link::{Problem, Reason};
@@ -21,6 +21,8 @@ pub(crate) struct CopierState {
     pub(super) refresh: Notify,
     pub(super) throttle: Mutex<Throttle>,
     pub(super) copied: AtomicU64,
+    /// The end of the latest delay that a quota of the source has imposed.
+    pub(super) quota_end_ms: AtomicI64,
     /// Shutdown waits until all clones are dropped.
     running: watch::Receiver<()>,
 }
@@ -38,6 +40,7 @@ impl CopierState {
             refresh: Notify::new(),
             throttle: Mutex::default(),
             copied: AtomicU64::new(0),
+            quota_end_ms: AtomicI64::new(i64::MIN),
             running,
         }
     }

@@ -1,6 +1,6 @@
 //! Link calls to other brokers, and the routing of synced offsets to group coordinators.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_client::cluster::link_wire::{LinkCall, parse_reply};
@@ -82,6 +82,23 @@ pub(super) async fn sync_offsets(
     let stored = join_all(writes).await;
     outcomes.extend(stored.into_iter().flatten());
     outcomes.into_values().collect()
+}
+
+/// Collects [`offsets::expirable`] from the group coordinators that respond.
+pub(super) async fn expirable_groups(node: &Node, peers: &Peers, link: &str) -> Vec<String> {
+    let image = node.cluster.image.load_full();
+    let mut leaders = BTreeSet::new();
+    if let Some(topic) = image.topics.by_name(OFFSETS_TOPIC) {
+        leaders.extend(topic.partitions.values().filter(|it| it.has_leader()).map(|it| it.leader));
+    }
+    let calls = leaders.into_iter().map(|broker| async move {
+        if broker == node.cluster.identity.node_id {
+            return offsets::expirable(node, link);
+        }
+        let request = LinkCall::ExpirableGroups { name: link.to_owned() };
+        call(node, peers, broker, &request, STORE_TIMEOUT).await.unwrap_or_default()
+    });
+    join_all(calls).await.concat()
 }
 
 fn group_coordinator(image: &Image, group: &str) -> Result<i32, String> {

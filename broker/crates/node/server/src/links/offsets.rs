@@ -18,6 +18,19 @@ use crate::share_states;
 /// How long a request waits for this broker's metadata to reach its revision.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 const METADATA_BACKOFF: Duration = Duration::from_millis(20);
+/// The most groups that a broker offers for expiry at a time.
+const EXPIRABLE_MAX: usize = 200_000;
+
+/// This broker's groups whose copied offsets would change if the source no longer had the group.
+pub(crate) fn expirable(node: &Node, link: &str) -> Vec<String> {
+    let mut groups = Vec::new();
+    for shard in node.coordinators.groups.all() {
+        let found = shard.peek(|core| core.expirable_groups(link, node.clock.wall_ms()));
+        groups.extend(found.unwrap_or_default());
+        groups.truncate(EXPIRABLE_MAX);
+    }
+    groups
+}
 
 /// Returns an outcome for each group, in order.
 pub(crate) async fn store(
@@ -54,7 +67,11 @@ impl GroupSync<'_> {
             return Box::pin(self.store_start_offsets(&shard, offsets)).await;
         }
         let stored = self.write(&shard, |core, now_ms, output| {
-            core.sync_offsets(self.link, name, &offsets, now_ms, output)
+            if self.source.is_gone {
+                core.expire_synced_offsets(self.link, name, now_ms, output)
+            } else {
+                core.sync_offsets(self.link, name, &offsets, now_ms, output)
+            }
         });
         stored.await
     }

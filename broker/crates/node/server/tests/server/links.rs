@@ -9,18 +9,19 @@ use barnabas_client::cluster::feature_update;
 use barnabas_client::cluster::link_wire::{LinkCall, change_request, parse_reply};
 use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{
-    DesiredState, LinkDefinition, LinkRequest, LinkResponse, LinkState, LinkStep, Selection,
-    TopicAccess,
+    DesiredState, LinkDefinition, LinkRequest, LinkResponse, LinkState, LinkStep, Reason,
+    Selection, TopicAccess,
 };
 use barnabas_net::ListenerRole;
 use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::http::HttpServer;
 use barnabas_server::{Node, links};
+use barnabas_wire::api::DeleteGroupsRequest;
 use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use self::cluster::{Cluster, TOPIC};
-use crate::support::{LocalClient, TIMEOUT, connection, deny_by_default, records};
+use crate::support::{LocalClient, TIMEOUT, connection, deny_by_default, records, requests};
 
 const LINK: &str = "old";
 /// These groups have different coordinators.
@@ -101,6 +102,73 @@ async fn copies_records_and_offsets_into_read_only_topics() {
     let topics = target.client.linked_topics(&[TOPIC.into(), "other".into()]).await.unwrap();
     assert!(topics.values().map(|it| it.access).eq([TopicAccess::Mirroring]));
     assert_eq!(target.produce(0).await.unwrap_err().code(), Some(ErrorCode::POLICY_VIOLATION));
+}
+
+#[tokio::test]
+async fn names_unselected_group_and_starts_expiry_of_deleted_one() {
+    let (source, target) = linked().await;
+    for group in [GROUPS[0], GROUPS[1], "billing"] {
+        until(&target, true, async || source.commit(group, 1).await).await;
+    }
+    // Loads the target's coordinators, so that the first sync succeeds.
+    for group in ["local.a", "local.b"] {
+        until(&target, true, async || target.commit(group, 0).await).await;
+    }
+    // An edit starts a survey, and a search for expirable groups.
+    let [first, second] =
+        [1, 2].map(|quiet_period_ms| LinkDefinition { quiet_period_ms, ..definition(&source) });
+    target.client.put_link(LINK, &first, Some(&definition(&source))).await.unwrap();
+    until(&target, GROUPS.map(String::from).to_vec(), async || target.expirable(LINK).await).await;
+    let warnings = target.client.link_status(LINK, false).await.unwrap().warnings;
+    assert!(warnings.iter().map(|it| it.subject.as_str()).eq(["billing"]), "{warnings:?}");
+
+    let coordinator = source.client.coordinator(GROUPS[0]).await.unwrap();
+    let request = DeleteGroupsRequest { groups_names: vec![GROUPS[0].to_owned()] };
+    source.client.send(&coordinator, request).await.unwrap();
+    target.client.put_link(LINK, &second, Some(&first)).await.unwrap();
+    until(&target, vec![GROUPS[1].to_owned()], async || target.expirable(LINK).await).await;
+    assert_eq!(target.committed(GROUPS[0]).await, Some((1, -1)));
+}
+
+#[tokio::test]
+async fn only_first_copy_without_longer_retention_skips_deleted_records() {
+    let overtake = async |retention_ms: &str, has_caught_up: bool| {
+        let (source, target) = (start("source").await, start("target").await);
+        let mut topic = records::topic(TOPIC, Uuid([7; 16]), 1, &[1]);
+        topic.extend(records::configs(TOPIC, &[("retention.ms", retention_ms)]));
+        source.quorum.commit(&topic).await;
+        let mut slow = LinkDefinition { throttle_bytes_per_second: Some(1), ..definition(&source) };
+        slow.topic_config.insert("retention.ms".to_owned(), "-1".to_owned());
+        let status = async || target.client.link_status(LINK, false).await.unwrap();
+        if has_caught_up {
+            target.client.put_link(LINK, &slow, None).await.unwrap();
+            until(&target, true, async || status().await.link.synced_at_ms.is_some()).await;
+        }
+        for _ in 0..9 {
+            source.produce(0).await.unwrap();
+        }
+        target.client.put_link(LINK, &slow, None).await.unwrap();
+        until(&target, true, async || target.ends().await > Some(vec![0])).await;
+        let leader = source.client.metadata(None).await.unwrap().brokers[&1].clone();
+        source.client.send(&leader, requests::delete_records(TOPIC, 8)).await.unwrap();
+        let fast = LinkDefinition { throttle_bytes_per_second: None, ..slow.clone() };
+        target.client.put_link(LINK, &fast, Some(&slow)).await.unwrap();
+        let may_skip = retention_ms == "-1" && !has_caught_up;
+        until(&target, (may_skip, may_skip, !may_skip), async || {
+            let status = status().await;
+            (
+                target.ends().await == Some(vec![9]),
+                status.warnings.iter().any(|it| it.reason == "RecordsSkipped"),
+                status.problems.iter().any(|it| it.reason == Reason::SourceAhead),
+            )
+        })
+        .await;
+    };
+    tokio::join!(
+        Box::pin(overtake("-1", false)),
+        Box::pin(overtake("-1", true)),
+        Box::pin(overtake("9000000000000", false)),
+    );
 }
 
 #[tokio::test]
@@ -204,6 +272,7 @@ async fn authorizes_reads_changes_and_broker_calls_separately() {
             (LinkCall::Topics(Vec::new()), may_read),
             (LinkCall::LocalStatus { name: name(), with_topics: true }, is_broker),
             (LinkCall::Report { name: name() }, is_broker),
+            (LinkCall::ExpirableGroups { name: name() }, is_broker),
             (LinkCall::StoreOffsets { name: name(), revision: 0, groups: Vec::new() }, is_broker),
             (LinkCall::Controller(LinkRequest::Delete { name: name() }), is_broker),
         ] {

@@ -118,3 +118,42 @@ fn each_share_sync_fences_earlier_ones() {
     assert!(begin(Some(first.epoch)).unwrap().epoch > first.epoch);
     assert_eq!(sync(&mut fixture, &[source(7)]), Err(SyncError::OtherType));
 }
+
+fn confirm_gone(fixture: &mut Fixture) -> Result<(), SyncError> {
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
+    let is_listed = fixture.coordinator.expirable_groups(LINK, now_ms) == [GROUP];
+    let result = fixture.coordinator.expire_synced_offsets(LINK, GROUP, now_ms, &mut output);
+    assert_eq!(is_listed, !output.records.is_empty());
+    fixture.collect_output(output);
+    reload(fixture, LINKED_VERSION);
+    result
+}
+
+#[test]
+fn expires_only_if_group_is_gone_before_and_after_retention() {
+    for returns in [false, true] {
+        let mut fixture = start();
+        sync(&mut fixture, &[source(7)]).unwrap();
+        for days in [8, 6] {
+            fixture.advance(days * DAY_MS);
+            confirm_gone(&mut fixture).unwrap();
+        }
+        if returns {
+            assert_eq!(sync(&mut fixture, &[source(7)]), Ok(1));
+        }
+        fixture.advance(2 * DAY_MS);
+        assert!(stored(&fixture).is_some());
+        confirm_gone(&mut fixture).unwrap();
+        fixture.advance(DAY_MS);
+        assert_eq!(stored(&fixture).is_some(), returns);
+        assert_eq!(fixture.coordinator.groups_len(), usize::from(returns));
+    }
+}
+
+#[test]
+fn keeps_offsets_of_gone_group_that_is_used_here() {
+    let mut fixture = start();
+    sync(&mut fixture, &[source(7)]).unwrap();
+    assert_eq!(fixture.commit("", -1, 1), ErrorCode::NONE);
+    assert_eq!(confirm_gone(&mut fixture), Err(SyncError::InUse));
+}

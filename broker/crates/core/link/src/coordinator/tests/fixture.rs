@@ -28,6 +28,7 @@ impl Fixture {
         let mut it = Self::default();
         it.link.name = "old".to_owned();
         it.link.definition.topics.include = vec!["*".to_owned()];
+        it.link.definition.groups.include = vec!["*".to_owned()];
         it.link.source_cluster_id = Some("source".to_owned());
         it.source.cluster_id = "source".to_owned();
         let configs =
@@ -93,6 +94,12 @@ impl Fixture {
 
     /// Plans a round 10 s after the previous one, without its `Synced` step.
     pub(super) fn round(&mut self) -> Plan {
+        let mut plan = self.full_round();
+        plan.steps.retain(|step| !matches!(step, LinkStep::Synced { .. }));
+        plan
+    }
+
+    pub(super) fn full_round(&mut self) -> Plan {
         self.now_ms += 10_000;
         let (image, now_ms) = (self.image(), self.now_ms);
         let observed = self.planner.query(&image, &self.link, now_ms).map(|query| {
@@ -108,9 +115,7 @@ impl Fixture {
             now_ms,
             wall_ms: now_ms,
         };
-        let mut plan = self.planner.plan(&round, observed);
-        plan.steps.retain(|step| !matches!(step, LinkStep::Synced { .. }));
-        plan
+        self.planner.plan(&round, observed)
     }
 
     /// The group's offset that the next round stores.

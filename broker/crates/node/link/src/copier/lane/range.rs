@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use barnabas_client::cluster::{EARLIEST, LATEST};
-use barnabas_link::copy::{LocalLog, RangeStep, SourceRange, rejection};
+use barnabas_link::copy::{
+    Fault, LocalLog, RETENTION_KEYS, RangeStep, SourceRange, keeps_no_longer, rejection,
+};
 use barnabas_metadata::link::Problem;
 use barnabas_partitions::PartitionKey;
 use barnabas_wire::api::list_offsets::{
@@ -75,11 +77,38 @@ impl Lane {
             RangeStep::Skip => self.state.advance_start(led, range.start).await,
             RangeStep::Refetch => Ok(()),
             RangeStep::Retry => Err(rejection(&led.name, ErrorCode::OFFSET_OUT_OF_RANGE)),
+            RangeStep::Fail(Fault::Overtaken(start)) if led.is_first_copy => {
+                Box::pin(self.on_first_copy_overtaken(led, log, start)).await
+            }
             RangeStep::Fail(fault) => {
                 self.fail(led, log, &fault);
                 Ok(())
             }
         }
+    }
+
+    async fn on_first_copy_overtaken(
+        &mut self,
+        led: &LedPartition,
+        log: &LocalLog,
+        start: i64,
+    ) -> Result<(), Problem> {
+        let source = self.source.configs(&led.name, &RETENTION_KEYS).await?;
+        if !keeps_no_longer(&led.topic.configs, &source) {
+            self.fail(led, log, &Fault::Overtaken(start));
+        } else if !self.has_moved(led, log) {
+            tracing::warn!(
+                link = %self.state.link,
+                topic = %led.name,
+                partition = led.key.partition,
+                copied_end = log.end,
+                source_start = start,
+                "the first copy skips records that the source has deleted"
+            );
+            led.progress().gaps.has_skipped = true;
+            self.state.advance_start(led, start).await?;
+        }
+        Ok(())
     }
 }
 

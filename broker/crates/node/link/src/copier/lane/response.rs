@@ -133,8 +133,15 @@ impl Lane {
             let retention_ms = self.source.delete_retention_ms(&led.name, now_ms).await?;
             let stored_ms = self.state.to_monotonic_ms(led.topic.caught_up_ms);
             if led.progress().may_miss_removals(stored_ms, retention_ms, now_ms) {
-                self.fail(led, log, &Fault::CompactionMissed);
-                return Ok(log.end);
+                if !led.may_miss_removals {
+                    self.fail(led, log, &Fault::CompactionMissed);
+                    return Ok(log.end);
+                }
+                // The gap blocks the promotion, so it must be stored before the records are.
+                if !led.topic.gaps.may_miss_removals {
+                    led.progress().gaps.may_miss_removals = true;
+                    return Err(self.state.unavailable(led, &"its link state is not stored yet"));
+                }
             }
         }
         let partitions = &self.state.context.partitions;

@@ -52,6 +52,7 @@ pub(super) async fn describe(
         LinkCall::StoreOffsets { name, revision, groups } => {
             reply(&offsets::store(node, &name, revision, groups).await)
         }
+        LinkCall::ExpirableGroups { name } => reply(&offsets::expirable(node, &name)),
         LinkCall::Controller(request) if ctx.is_direct_to_controller() => {
             reply(&ctx.controller().call(request).await.map_err(|_| no_controller())?)
         }

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use barnabas_client::cluster::link_wire::{LinkCall, parse_reply};
 use barnabas_client::cluster::{Client, ClientConfig, ClientError, Isolation, LATEST};
 use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord};
 use barnabas_metadata::{EXTENSIONS_FEATURE, LiveConfig};
@@ -90,6 +91,18 @@ impl Cluster {
         let coordinator = self.client.coordinator(group).await.unwrap();
         let response = self.client.send_in(&coordinator, 8, 8, request).await.unwrap();
         response.topics[0].partitions[0].error_code.is_none()
+    }
+
+    /// The groups with copied offsets whose retention has not started, in order.
+    pub(super) async fn expirable(&self, link: &str) -> Vec<String> {
+        let mut groups = Vec::new();
+        for broker in self.client.metadata(None).await.unwrap().brokers.values() {
+            let request = LinkCall::ExpirableGroups { name: link.to_owned() }.request();
+            let response = self.client.send(broker, request).await.unwrap();
+            groups.extend(parse_reply::<Vec<String>>(response).unwrap());
+        }
+        groups.sort();
+        groups
     }
 
     /// A group's first offset and its leader epoch.
