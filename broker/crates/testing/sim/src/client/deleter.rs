@@ -47,7 +47,7 @@ impl Deleter {
 }
 
 /// Sends one DeleteRecords and records it in the history. Returns whether it succeeded.
-pub(super) async fn delete_records(
+pub async fn delete_records(
     router: &mut Router,
     history: &History,
     partition: &Partition,

@@ -58,6 +58,16 @@ impl LinkAdmin {
         }
     }
 
+    /// Waits until the status has a warning about `subject`.
+    pub async fn await_warning(mut self, reason: &str, subject: &str) {
+        let is_named = |status: LinkStatus| {
+            status.warnings.iter().any(|it| it.reason == reason && it.subject == subject)
+        };
+        while !self.status().await.is_some_and(is_named) {
+            tokio::time::sleep(BACKOFF).await;
+        }
+    }
+
     /// Requests the status once.
     pub async fn status(&mut self) -> Option<LinkStatus> {
         let request = LinkCall::Status { name: LINK.to_owned(), with_topics: true }.request();

@@ -4,6 +4,7 @@ mod checks;
 mod clients;
 mod comparison;
 mod damage;
+mod first_copy;
 mod pair;
 mod steps;
 
@@ -11,10 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::link::{DesiredState, LinkPhase, LinkStatus, Reason};
+use barnabas_metadata::link::{DesiredState, LinkPhase, LinkStatus, LinkWarning, Reason};
 use barnabas_storage::disk::CrashKind;
 use futures::FutureExt;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::clients::Clients;
@@ -23,7 +25,7 @@ use super::tenants::Creations;
 use super::{FOREVER, POLL_INTERVAL, Run, STOP_TIMEOUT};
 use crate::client::{
     LINK, LinkAdmin, TopicSpec, TxnProducer, Upgrader, await_committed, commit_offset,
-    create_topics, probe_transactional_id, write_entry,
+    create_topics, probe_transactional_id, stay_subscribed, write_entry,
 };
 use crate::cluster::Cluster;
 use crate::history::History;
@@ -32,7 +34,7 @@ use crate::network::SimNetwork;
 use crate::scenario::{LINK_TRANSACTION_MS, LinkEnding};
 use crate::stalls;
 use crate::store::SimStore;
-use clients::{IDLE_GROUP, IDLE_OFFSET};
+use clients::{IDLE_GROUP, IDLE_OFFSET, UNSELECTED_GROUP};
 use pair::{ClusterPair, LinkSide};
 use steps::StepFaults;
 
@@ -87,8 +89,16 @@ impl ClusterPair<'_> {
     async fn play(mut self) -> Option<CopiedLogs> {
         self.end_faults().await;
         let target = self.target.run;
+        if target.scenario.has_tenants() {
+            // Tenants raise the level to 1, and the link may raise it further.
+            self.observer.expect_changes_of(EXTENSIONS_FEATURE);
+        }
         target.prepare_tenants(self.target.cluster, &mut self.observer).await?;
         Box::pin(self.create_link()).await?;
+        // The checks of a bucket would take the skipped records for lost ones.
+        if !target.scenario.is_combined() && target.scenario.bucket().is_none() {
+            Box::pin(self.overtake_first_copy()).await?;
+        }
         Box::pin(self.hold_transaction()).await?;
         let fault = match self.ending {
             LinkEnding::SourceTruncated => Some(Reason::SourceTruncated),
@@ -112,7 +122,8 @@ impl ClusterPair<'_> {
         Some(self.copies)
     }
 
-    /// Creates the link, and waits until it has copied a record and a group offset.
+    /// Creates the link, and waits until it has copied a record and a group offset, and has named
+    /// the group that it leaves behind.
     async fn create_link(&mut self) -> Option<()> {
         self.await_nodes().await?;
         let (run, partition) = (self.source.run, self.source.first_partition());
@@ -124,7 +135,9 @@ impl ClusterPair<'_> {
         let preparation = async {
             upgrader.run().await;
             write_entry(&mut source, run.history, &partition, 0).await;
-            commit_offset(&mut source, IDLE_GROUP, &partition, IDLE_OFFSET).await;
+            for group in [IDLE_GROUP, UNSELECTED_GROUP] {
+                commit_offset(&mut source, group, &partition, IDLE_OFFSET).await;
+            }
             if run.scenario.choice("unused target topic").chance(0.3) {
                 let mut unused = TopicSpec { partitions: 1, ..run.scenario.topics[0].clone() };
                 // The observer reports a value that the link overrides as lost.
@@ -139,7 +152,10 @@ impl ClusterPair<'_> {
                 sleep(POLL_INTERVAL).await;
             }
         };
-        self.complete("the first offset sync", sync.boxed_local()).await
+        self.complete("the first offset sync", sync.boxed_local()).await?;
+        let admin = LinkAdmin { router: self.target.router() };
+        let named = admin.await_warning(LinkWarning::GROUP_NOT_SELECTED, UNSELECTED_GROUP);
+        self.complete("the report of an unselected group", named.boxed_local()).await
     }
 
     /// Keeps a source transaction open. The target must neither abort it nor be promoted.
@@ -200,6 +216,9 @@ impl ClusterPair<'_> {
     }
 
     async fn cut_over(&mut self) -> Option<()> {
+        // The link selects this member's group, which must not block a promotion.
+        let mut bystander = JoinSet::new();
+        bystander.spawn(stay_subscribed(self.source.router()));
         self.start_faults().await;
         self.step_faults = Some(StepFaults::after(self.image()));
         if self.ending == LinkEnding::SourceDown {

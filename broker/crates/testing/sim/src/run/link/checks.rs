@@ -6,7 +6,7 @@ use barnabas_metadata::link::{Cutover, SealForm};
 use futures::FutureExt;
 use futures::future::join;
 
-use super::clients::{FIRST_PRODUCER, IDLE_GROUP};
+use super::clients::{FIRST_PRODUCER, IDLE_GROUP, UNSELECTED_GROUP};
 use super::comparison::{LogComparison, first_local_offset};
 use super::pair::ClusterPair;
 use crate::client::{
@@ -35,6 +35,7 @@ impl ClusterPair<'_> {
         for (group, partition) in self.commits() {
             Box::pin(self.check_offset(&group, &partition)).await?;
         }
+        Box::pin(self.check_unselected_group()).await?;
         Box::pin(self.check_local_writes()).await?;
         Box::pin(self.check_transactions()).await?;
         let (run, image, exempt) =
@@ -150,6 +151,14 @@ impl ClusterPair<'_> {
         let is_wrong = epoch != -1 || found > expected || (found < expected && !may_lag);
         let text = format!("{group}, {partition}: {found} with epoch {epoch}, expected {expected}");
         self.report(is_wrong.then_some((ViolationKind::WrongSyncedOffset, text)))
+    }
+
+    async fn check_unselected_group(&mut self) -> Option<()> {
+        let (mut router, partition) = (self.target.router(), self.source.first_partition());
+        let fetch = await_committed(&mut router, UNSELECTED_GROUP, &partition).boxed_local();
+        let found = self.complete("offsets", fetch).await?;
+        let text = format!("{UNSELECTED_GROUP} is not selected, but has offset {found}");
+        self.report((found >= 0).then_some((ViolationKind::WrongSyncedOffset, text)))
     }
 
     /// Every acknowledged local record must follow the seal.

@@ -11,8 +11,9 @@ use futures::FutureExt;
 use futures::future::{LocalBoxFuture, join};
 use tokio::time::Instant;
 
+use super::clients::{OVERTAKEN_TOPIC, UNSELECTED_GROUP};
 use super::steps::StepFaults;
-use crate::client::{LEDGER_TOPIC, LINK, LinkAdmin, RECREATED_TOPIC, Router};
+use crate::client::{BYSTANDER_TOPIC, LEDGER_TOPIC, LINK, LinkAdmin, RECREATED_TOPIC, Router};
 use crate::cluster::Cluster;
 use crate::history::{Partition, ViolationKind};
 use crate::nemesis::Nemesis;
@@ -46,6 +47,8 @@ pub(super) struct ClusterPair<'a> {
     pub(super) expected_fault: Option<Reason>,
     /// The uncompacted copies that have passed their comparison with the source.
     pub(super) copies: CopiedLogs,
+    /// Applies from the next [`ClusterPair::request`].
+    pub(super) throttle_bytes_per_second: Option<u64>,
     definition: Option<LinkDefinition>,
     faults_end: Option<Instant>,
 }
@@ -82,6 +85,7 @@ impl<'a> ClusterPair<'a> {
             step_faults: None,
             expected_fault: None,
             copies: CopiedLogs::new(),
+            throttle_bytes_per_second: None,
             definition: None,
             faults_end: None,
         }
@@ -100,8 +104,11 @@ impl<'a> ClusterPair<'a> {
     pub(super) async fn request(&mut self, state: DesiredState) -> Option<()> {
         let (run, expected) = (self.target.run, self.definition.take());
         run.world.trace.event(|| format!("the link is set to {state:?}"));
-        let all = Selection { include: vec!["*".to_owned()], exclude: Vec::new() };
-        let mut topics = all.clone();
+        let all_but = |name: &str| Selection {
+            include: vec!["*".to_owned()],
+            exclude: vec![name.to_owned()],
+        };
+        let mut topics = all_but(BYSTANDER_TOPIC);
         if self.source.run.scenario.features.tiering {
             // The ledger's retention would overtake a paused link.
             topics.exclude.push(format!("{LEDGER_TOPIC}*"));
@@ -109,7 +116,8 @@ impl<'a> ClusterPair<'a> {
         let definition = LinkDefinition {
             bootstrap: self.source.cluster.bootstrap().iter().map(ToString::to_string).collect(),
             topics,
-            groups: all,
+            groups: all_but(UNSELECTED_GROUP),
+            throttle_bytes_per_second: self.throttle_bytes_per_second,
             topic_config: run.scenario.topics[0].configs.iter().cloned().collect(),
             replication_factor: Some(3),
             // No definition repeats, so a delayed request cannot undo a later one.
@@ -274,7 +282,12 @@ impl<'a> ClusterPair<'a> {
     fn find_wrong_fault(&self) -> Option<Finding> {
         let image = self.image();
         image.topics.iter().find_map(|topic| {
-            let fault = image.links.topic(topic.id)?.fault.as_ref()?;
+            let linked = image.links.topic(topic.id)?;
+            let (gaps, may_skip) = (linked.gaps, *topic.name == *OVERTAKEN_TOPIC);
+            if gaps.may_miss_removals || (gaps.has_skipped && !may_skip) {
+                return Some((ViolationKind::WrongLinkState, format!("{}: {gaps:?}", topic.name)));
+            }
+            let fault = linked.fault.as_ref()?;
             let expected = self.expected_fault.filter(|_| *topic.name == *RECREATED_TOPIC);
             (Some(fault.reason) != expected)
                 .then(|| (ViolationKind::WrongLinkState, format!("unexpected {fault:?}")))
