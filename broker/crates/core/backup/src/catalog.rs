@@ -267,19 +267,31 @@ impl Catalog {
         self.deleted_topics.iter().filter(|it| it.is_rewound)
     }
 
-    /// The warning while any rewound topic is kept. Names the most recent ones.
+    /// The warning while any rewound topic is kept.
     pub fn rewind_warning(&self) -> Option<String> {
+        Some(format!(
+            "logs went backwards; to get the lost records back before their backup expires, run \
+             `barnabas topic restore NAME --generation NUMBER --to NEW`: {}",
+            self.list_rewound(u64::MAX)?
+        ))
+    }
+
+    /// The warning for a cluster restore from `generation`, if only earlier backups have records
+    /// that a log has lost.
+    pub fn rewound_topics_warning(&self, generation: u64) -> Option<String> {
+        Some(format!(
+            "logs went backwards before this backup, and only earlier generations of the old \
+             prefix have their lost records: {}",
+            self.list_rewound(generation)?
+        ))
+    }
+
+    /// Names the most recent rewound topics below `generation`.
+    fn list_rewound(&self, generation: u64) -> Option<String> {
+        let rewound = || self.rewound_topics().rev().filter(|it| it.generation < generation);
         let describe = |it: &DeletedTopic| format!("{} (generation {})", it.name, it.generation);
-        let names: Vec<_> =
-            self.rewound_topics().rev().take(NAMED_TOPICS_MAX).map(describe).collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "logs went backwards; to get the lost records back before their backup expires, \
-                 run `barnabas topic restore NAME --generation NUMBER --to NEW`: {} ({} in all)",
-                names.join(", "),
-                self.rewound_topics().count()
-            )
-        })
+        let names: Vec<_> = rewound().take(NAMED_TOPICS_MAX).map(describe).collect();
+        (!names.is_empty()).then(|| format!("{} ({} in all)", names.join(", "), rewound().count()))
     }
 
     /// The time until the next generation is due. A start far in the future, which a wrong clock

@@ -87,6 +87,7 @@ impl BackupReader {
         let number = selection.summary.generation;
         let mut warnings = Vec::from_iter(partial_warning(&selection.topics));
         warnings.extend(catalog.deleted_topics_warning(number));
+        warnings.extend(catalog.rewound_topics_warning(number));
         warnings.extend(catalog.newer_partial_warning(number));
         selection.warning = (!warnings.is_empty()).then(|| warnings.join("; "));
         selection.raise_retention(options.min_retention_ms);

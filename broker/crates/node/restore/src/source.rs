@@ -1,5 +1,6 @@
 //! Reads the backups that restores start from.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_backup::{BackupKey, Selection, TopicBackup, rewind_links};
@@ -54,11 +55,17 @@ pub(crate) async fn pinned_cluster(
     let store = bucket.source().ok_or(RestoreError::NoSource)?;
     let reader = BackupReader::new(store, &pinned.source_cluster_id);
     let summary = reader.summary(Some(pinned.generation)).await?;
+    let mut topics = reader.generation(&summary).await?.topics;
+    let mut ids: BTreeSet<_> = topics.iter().map(|it| it.id).collect();
+    // Only the latest entry of an absent topic is read, so that damage to others blocks nothing.
     let mut deleted = reader.catalog().await?.deleted_topics;
-    deleted.retain(|it| it.generation < pinned.generation && image.topics.by_id(it.id).is_some());
-    // A later entry for the same topic takes precedence.
-    let mut topics = reader.deleted_topics(&deleted).await?;
-    topics.extend(reader.generation(&summary).await?.topics);
+    deleted.reverse();
+    deleted.retain(|it| {
+        it.generation < pinned.generation
+            && image.topics.by_id(it.id).is_some()
+            && ids.insert(it.id)
+    });
+    topics.extend(reader.deleted_topics(&deleted).await?);
     Ok(Selection { summary, topics, warning: None })
 }
 

@@ -90,7 +90,12 @@ fn is_missing_config(state: &Image, config: &ConfigRecord) -> bool {
             !has_legacy_placement(state)
         }
         // Configs of single brokers refer to the source's listeners, files and volumes.
-        ConfigResourceType::Broker => config.resource_name.is_empty() && config.name != HOLD_CONFIG,
+        // The source's backup retention would override that of the new cluster.
+        ConfigResourceType::Broker => {
+            config.resource_name.is_empty()
+                && config.name != HOLD_CONFIG
+                && !config.name.starts_with("barnabas.backup.")
+        }
         ConfigResourceType::ClientMetrics | ConfigResourceType::Group => true,
     };
     let resource = ConfigResource { resource_type, name: config.resource_name.clone() };

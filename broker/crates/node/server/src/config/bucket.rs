@@ -41,8 +41,6 @@ pub struct RestoreConfig {
     pub brokers: usize,
     /// Changes to the backup's topics.
     pub selection: SelectionOptions,
-    /// The keys of the `.log` objects whose loss the user accepts.
-    pub lost_objects: Vec<String>,
     /// Whether client listeners stay closed after the restore until they are released.
     pub hold_listeners: bool,
 }
@@ -124,7 +122,6 @@ fn restore(settings: &Settings) -> Result<Option<RestoreConfig>, SettingsError> 
             deleted_topics: settings.list("barnabas.restore.deleted.topics")?,
             min_retention_ms: settings.integer("barnabas.restore.min.retention.ms")?,
         },
-        lost_objects: settings.list("barnabas.restore.lost.objects")?,
         hold_listeners: settings.boolean("barnabas.restore.hold.listeners")?,
     }))
 }

@@ -1,6 +1,8 @@
 //! CreateTopics with the `restore_from` extension.
 
 use barnabas_controller::{ApiError, RestoreRequest};
+use barnabas_metadata::EXTENSIONS_FEATURE;
+use barnabas_metadata::link::SealForm;
 use barnabas_restore::find_topic;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -55,6 +57,10 @@ async fn restore(
     let found = find_topic(bucket, source, generation).await;
     let (choice, mut topic) =
         found.map_err(|error| ApiError::new(error.code(), error.to_string()))?;
+    if wanted.name == topic.id.to_string() {
+        let message = format!("{} is a topic id: add a name, as in --to {}", topic.id, topic.name);
+        return Err(invalid(&message));
+    }
     topic.name.clone_from(&wanted.name);
     if wanted.replication_factor > 0 {
         topic.replication_factor = wanted.replication_factor;
@@ -65,10 +71,17 @@ async fn restore(
             None => topic.configs.remove(&config.name),
         };
     }
-    let notes = choice.notes(&topic.configs, ctx.node().clock.wall_ms()).join("\n");
+    let mut notes = choice.notes(&topic.configs, ctx.node().clock.wall_ms());
+    let seal = SealForm::at_level(ctx.node().cluster.image.load().extensions_level());
+    if topic.copy_ends.is_some() && seal == SealForm::Record {
+        notes.push(format!(
+            "the topic is a link's copy, so the restore adds a control record to each partition, \
+             which some clients deliver; {EXTENSIONS_FEATURE} 2 avoids that"
+        ));
+    }
     let request = RestoreRequest::Topic { topic, generation: choice.generation(), validate_only };
     match ctx.controller().call(request).await {
-        Ok(created) => Ok((created?.unwrap_or(Uuid::ZERO), notes)),
+        Ok(created) => Ok((created?.unwrap_or(Uuid::ZERO), notes.join("\n"))),
         Err(error) => Err(ApiError::new(ErrorCode::NOT_CONTROLLER, error.to_string())),
     }
 }
