@@ -55,7 +55,7 @@ impl Controller {
         match unverified {
             Some(link) if level < COPY_GAPS_LEVEL => Err(format!(
                 "link {link} reports CompactionMissed, which Barnabas 0.4.0 would ignore: first \
-                 approve or delete those copies"
+                 approve or delete those copies, and remove the approvals after lowering the level"
             )),
             _ => Ok(()),
         }

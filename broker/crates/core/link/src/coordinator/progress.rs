@@ -8,6 +8,9 @@ use barnabas_wire::Uuid;
 use super::observation::{Observation, SourceTopic};
 use super::round::{Round, TopicCopy, problem};
 
+/// A first copy that reaches older ends than these has not caught up: the source has moved on.
+const FIRST_COPY_LAG_MS: i64 = 30_000;
+
 /// Measurements of one topic. Times are monotonic unless stated otherwise.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
@@ -53,7 +56,9 @@ impl Progress {
         // A mark stays until it is reached, because under load the latest one may never be.
         for (at_ms, ends) in self.mark.take().into_iter().chain(latest) {
             if ends.iter().enumerate().all(|(index, end)| copy.verified_end(index) >= Some(*end)) {
-                (self.caught_up_ms, self.mark) = (Some(at_ms), None);
+                let is_first = self.caught_up_ms.is_none() && round.link.is_first_copy(copy.linked);
+                let is_behind = is_first && round.started_wall_ms() - at_ms > FIRST_COPY_LAG_MS;
+                (self.caught_up_ms, self.mark) = ((!is_behind).then_some(at_ms), None);
             } else if self.mark.is_none() {
                 self.mark = Some((at_ms, ends));
             }

@@ -8,8 +8,8 @@ use barnabas_client::cluster::Client;
 use barnabas_link::coordinator::{Observation, Plan, Planner, Query, Round, problem};
 use barnabas_metadata::Image;
 use barnabas_metadata::link::{
-    BrokerReport, GroupOffsets, Link, LinkPhase, LinkRequest, LinkState, LinkStep, Problem, Reason,
-    TopicChange, TopicStep,
+    BrokerReport, COPY_GAPS_LEVEL, GroupOffsets, Link, LinkPhase, LinkRequest, LinkState, LinkStep,
+    Problem, Reason, TopicChange, TopicStep,
 };
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
@@ -102,7 +102,9 @@ impl Driver<'_> {
                 break;
             }
         }
-        if link.state() == LinkState::Mirroring {
+        // A group coordinator of 0.4.0 would not stop the retention period if the group returns.
+        let may_expire = self.context.image.load().extensions_level() >= COPY_GAPS_LEVEL;
+        if may_expire && link.state() == LinkState::Mirroring {
             self.expire_offsets(link, gone).await;
         }
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;

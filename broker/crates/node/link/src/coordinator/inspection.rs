@@ -90,7 +90,11 @@ impl Inspector<'_> {
             }
         }
         let partitions: usize = topics.iter().map(|it| it.partition_indexes.len()).sum();
-        let count = PENDING_LOOKUPS_MAX.checked_div(partitions).unwrap_or(0);
+        let Some(count) = PENDING_LOOKUPS_MAX.checked_div(partitions) else { return Ok(()) };
+        // Nothing shows that these groups read other topics.
+        for (_, id) in candidates.iter().skip(count).filter(|it| is_promotion && !it.0) {
+            found.entry(id.clone()).and_modify(|(it, _)| it.subscription = Relation::Unknown);
+        }
         let ids: Vec<String> = candidates.into_iter().take(count).map(|(_, id)| id).collect();
         commits::read_pending(client, broker, definition, &topics, &ids, found).await
     }

@@ -26,6 +26,19 @@ fn stores_gaps_and_then_ends_first_copy() {
 }
 
 #[test]
+fn first_copy_of_busy_topic_lasts_until_it_is_close_to_source() {
+    let mut it = copying();
+    assert!((0..5).all(|_| it.topic_steps().is_empty()));
+    it.write(1, 30, 30);
+    it.copy(1, 20);
+    assert!(it.topic_steps().is_empty());
+    it.write(1, 31, 31);
+    it.copy(1, 30);
+    let gaps = CopyGaps::default();
+    assert_eq!(it.topic_steps(), [TopicStep::CaughtUp { at_ms: 60_000, gaps }]);
+}
+
+#[test]
 fn first_copy_holds_back_offsets_only_until_link_has_caught_up() {
     for (mark, synced_at_ms, rounds) in
         [(Some(5), Some(1), Some(6)), (Some(5), None, None), (None, Some(1), None)]

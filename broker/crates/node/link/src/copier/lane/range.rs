@@ -97,6 +97,11 @@ impl Lane {
         if !keeps_no_longer(&led.topic.configs, &source) {
             self.fail(led, log, &Fault::Overtaken(start));
         } else if !self.has_moved(led, log) {
+            led.progress().gaps.has_skipped = true;
+            // The skip is durable, so its report must be stored first where that is possible.
+            if led.may_miss_removals && !led.topic.gaps.has_skipped {
+                return Err(self.state.unavailable(led, &"its link state is not stored yet"));
+            }
             tracing::warn!(
                 link = %self.state.link,
                 topic = %led.name,
@@ -105,7 +110,6 @@ impl Lane {
                 source_start = start,
                 "the first copy skips records that the source has deleted"
             );
-            led.progress().gaps.has_skipped = true;
             self.state.advance_start(led, start).await?;
         }
         Ok(())
