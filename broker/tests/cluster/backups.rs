@@ -180,8 +180,10 @@ fn keeps_backup_from_before_rolled_back_volumes_until_it_is_purged() {
         nodes.run(id);
     }
     let kept = poll(TIMEOUT, || bucket.catalog().rewound_topics().next().cloned());
-    let later = bucket.path(&bucket.catalog().newest().unwrap().metadata.key);
-    eventually(TIMEOUT, || !later.exists());
+    let orphan = bucket.path("probes/00000000000000ff");
+    fs::create_dir_all(orphan.parent().unwrap()).unwrap();
+    fs::write(&orphan, "").unwrap();
+    eventually(TIMEOUT, || !orphan.exists());
     let topics = bucket.runtime.block_on(bucket.reader.topics(&kept.topics)).unwrap().topics;
     assert_eq!(topics[0].partitions[0].end_offset, 2);
     assert!(bucket.damage(&topics[0], Depth::Checksums).is_empty());

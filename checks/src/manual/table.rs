@@ -215,6 +215,7 @@ const OPERATIONS: Section = &[
         "docs/data/links.md",
         &[
             ("Promoted", TWO_CLUSTERS),
+            ("null.marker", TWO_CLUSTERS),
             ("link create", TWO_CLUSTERS),
             ("link promote", TWO_CLUSTERS),
         ],

@@ -163,6 +163,7 @@ fn restore_topic(dev: &Dev<'_>, dir: &Path, first: u64) -> Result<()> {
         DocTest::Commands,
     )?
     .run_last(&shell, "topic restore")?;
+    expect_failure(cli, &format!("topic restore {id}"), 1, "--to orders")?;
     let restored = cli.json(&format!("topic restore {id} --to by-id"))?;
     ensure!(restored == json!([{"name": "by-id", "result": "restored"}]), "{restored}");
     for (topic, records, retention) in [

@@ -87,6 +87,8 @@ fn keeps_generation_with_warning_for_retention_of_deleted_topics() {
     assert_eq!(numbers(&catalog), [vec![1, 101], vec![1]]);
     assert!(catalog.rewind_warning().unwrap().contains("orders (generation 1)"));
     assert_eq!(catalog.deleted_topics_warning(101), None);
+    assert!(catalog.rewound_topics_warning(2).unwrap().contains("orders (generation 1)"));
+    assert_eq!(catalog.rewound_topics_warning(1), None);
     assert_eq!(advance(&mut catalog, 102, &[]).len(), 2);
     assert_eq!((numbers(&catalog), catalog.rewind_warning()), ([vec![102], vec![]], None));
 }

@@ -46,6 +46,7 @@ fn backup(partitions: usize) -> RestoredCluster {
     let mut old = Cluster::new(1);
     old.configure(4, "", "log.retention.ms", Some("5"));
     old.configure(4, "", HOLD_CONFIG, Some("false"));
+    old.configure(4, "", "barnabas.backup.generations", Some("1"));
     old.configure(4, "0", "log.retention.ms", Some("6"));
     let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: None }];
     let key = "producer_byte_rate".to_owned();
@@ -202,6 +203,7 @@ fn restores_metadata_in_bounded_batches() {
     assert_eq!(state.configs.get(&ConfigResource::topic("t")).unwrap().len(), 1);
     let defaults = ConfigResource::default_broker();
     assert_eq!(state.configs.value(&defaults, "log.retention.ms"), Some("5"));
+    assert_eq!(state.configs.value(&defaults, "barnabas.backup.generations"), None);
     assert_eq!(state.configs.get(&ConfigResource::broker(0)), None);
     assert_eq!(state.scram.get(1, "admin").unwrap().iterations, 8192);
     assert!(state.scram.get(1, "app").is_some() && state.tokens.get("token").is_some());
