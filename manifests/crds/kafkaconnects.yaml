@@ -1437,7 +1437,7 @@ spec:
             properties:
               conditions:
                 default: []
-                description: The workers' conditions. `Ready` is always present; `Reconciling` and `Stalled` only while true.
+                description: The workers' conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning` only while true.
                 items:
                   properties:
                     lastTransitionTime:

@@ -100,7 +100,7 @@ spec:
               config:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
-                description: 'Kafka topic configs, for example `retention.ms: 3600000`. All values except integers must be quoted. Configs that are not listed are reset to the broker''s default. An existing topic is adopted only if all of its config overrides are listed.'
+                description: 'Kafka topic configs, for example `retention.ms: 3600000`. All values except integers must be quoted. Configs that are not listed are reset to the broker''s default, unless a cluster link copied them. An existing topic is adopted only if all of its other overrides are listed.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
@@ -281,6 +281,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              copiedConfigs:
+                description: The configs that a cluster link copied and the spec omits. They keep their values.
+                items:
+                  type: string
+                type: array
               observedGeneration:
                 description: The `metadata.generation` that this status reflects.
                 format: int64

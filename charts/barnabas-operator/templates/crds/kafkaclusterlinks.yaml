@@ -57,7 +57,7 @@ spec:
             description: The desired state of a cluster link.
             properties:
               approvals:
-                description: Config changes of the source that may be copied although they keep less data, as `TOPIC:KEY=VALUE`. `*` in the topic matches any characters.
+                description: Config changes of the source that may be copied although they keep less data, as `TOPIC:KEY=VALUE`. `*` in the topic matches any characters. `TOPIC:compaction=verified` accepts a first copy that reports `CompactionMissed`.
                 items:
                   maxLength: 400
                   minLength: 1
@@ -115,7 +115,7 @@ spec:
                 maxItems: 1000
                 type: array
               groups:
-                description: The groups whose offsets are copied, and which must be empty for a promotion. `*` matches any characters. Defaults to none.
+                description: The groups whose offsets in the link's topics are copied, usually `*`, which matches any characters. Those that read these topics must be empty for a promotion. Defaults to none.
                 items:
                   maxLength: 255
                   minLength: 1
@@ -380,7 +380,7 @@ spec:
               blockers:
                 description: What a promotion waits for, or would wait for. Up to five entries of each reason.
                 items:
-                  description: A problem of a link, or a blocker of its promotion.
+                  description: A problem or a warning of a link, or a blocker of its promotion.
                   properties:
                     message:
                       description: The cause and the next step.
@@ -446,6 +446,10 @@ spec:
               cutover:
                 description: Present once a promotion or failover can no longer be cancelled.
                 properties:
+                  lastOffsetSyncTime:
+                    description: The last recorded time at which group offsets were read from the source and copied.
+                    format: date-time
+                    type: string
                   lastSyncTime:
                     description: The last recorded time at which the copy had all of the source's records.
                     format: date-time
@@ -493,7 +497,7 @@ spec:
               problems:
                 description: Up to five problems of each reason.
                 items:
-                  description: A problem of a link, or a blocker of its promotion.
+                  description: A problem or a warning of a link, or a blocker of its promotion.
                   properties:
                     message:
                       description: The cause and the next step.
@@ -522,6 +526,25 @@ spec:
                 description: The number of linked topics.
                 format: int32
                 type: integer
+              warnings:
+                description: What a cut-over leaves behind without waiting for it, such as groups that read the link's topics and are not selected. Up to five entries of each reason.
+                items:
+                  description: A problem or a warning of a link, or a blocker of its promotion.
+                  properties:
+                    message:
+                      description: The cause and the next step.
+                      type: string
+                    reason:
+                      description: A machine-readable reason in CamelCase.
+                      type: string
+                    subject:
+                      description: The topic or group, unless the whole link is affected.
+                      type: string
+                  required:
+                  - message
+                  - reason
+                  type: object
+                type: array
             type: object
         required:
         - spec

@@ -2639,6 +2639,10 @@ spec:
                 - Enabled
                 - Disabled
                 type: string
+              extensionsLevel:
+                description: The level of `barnabas.extensions.version`. Barnabas 0.4 supports up to 1.
+                format: int32
+                type: integer
               formatVersion:
                 description: The level of `barnabas.format.version`. At 0, brokers write only what 0.3.0 can read.
                 format: int32

@@ -1,7 +1,8 @@
 //! Maps each alert of the chart to the fault that triggers it.
 
 use self::Cause::{
-    Broker, Certificate, Connect, Consumer, Link, Operator, Placement, Producer, Quorum, Standalone,
+    Broker, Bucket, Certificate, Connect, Consumer, Link, Operator, Placement, Producer, Quorum,
+    Standalone,
 };
 
 /// A fault that triggers alerts.

@@ -139,7 +139,6 @@ fn join<'a, T: DeserializeOwned>(parts: impl Iterator<Item = &'a String>) -> ser
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
     use barnabas_wire::ErrorCode;
     use barnabas_wire::api::describe_configs::DescribeConfigsResult;
 
