@@ -1,7 +1,7 @@
 //! The keys in the listing of a bucket, where users may also keep objects of their own.
 
 use barnabas_backup::{Catalog, Orphans, Scan, generation_of, generation_prefix};
-use barnabas_tiering::{Committer, ObjectId, ObjectKind, PartitionId};
+use barnabas_tiering::{Committer, Manifest, ObjectId, ObjectKind, PartitionId};
 use barnabas_wire::Source;
 
 use crate::json::{CLUSTER, PARTITION, segment};
@@ -24,7 +24,9 @@ pub fn run(data: &[u8]) {
     for time_ms in 0..2 {
         let mut scan = Scan::default();
         scan.add_key(CLUSTER, key.to_string());
-        scan.retain_topics(|_| false);
+        for id in scan.retain_topics(|_| false) {
+            scan.add_manifest(CLUSTER, &Manifest::new(id, ""));
+        }
         for deleted in orphans.sweep(scan, &Catalog::default(), time_ms, 0).delete {
             let is_own = deleted.split_once('/').is_some_and(|(first, _)| first == CLUSTER);
             assert!(is_own || deleted.starts_with(Scan::PROBES), "{deleted}");

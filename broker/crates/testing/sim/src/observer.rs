@@ -307,11 +307,9 @@ fn producer_state(replica: &Replica, producer_id: i64) -> Option<ProducerState> 
 
 /// A view of the replica without its leader epochs.
 fn view_of(broker: i32, replica: &Replica) -> ReplicaView<'static> {
-    ReplicaView {
-        broker,
-        start: replica.log.start_offset(),
-        end: replica.log.end_offset(),
-        high_watermark: replica.high_watermark(),
-        epochs: &[],
-    }
+    let (start, high_watermark) = (replica.log.start_offset(), replica.high_watermark());
+    // A copy that skips ahead moves its high watermark without its followers, and past no record.
+    let may_have_skipped = replica.settings().is_read_only() && high_watermark <= start;
+    let high_watermark = if may_have_skipped { 0 } else { high_watermark };
+    ReplicaView { broker, start, end: replica.log.end_offset(), high_watermark, epochs: &[] }
 }

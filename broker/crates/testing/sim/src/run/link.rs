@@ -34,8 +34,8 @@ use crate::network::SimNetwork;
 use crate::scenario::{LINK_TRANSACTION_MS, LinkEnding};
 use crate::stalls;
 use crate::store::SimStore;
-use clients::{IDLE_GROUP, IDLE_OFFSET, UNSELECTED_GROUP};
-use pair::{ClusterPair, LinkSide};
+use clients::{IDLE_GROUP, IDLE_OFFSET};
+use pair::{ClusterPair, LinkSide, UNSELECTED_GROUP};
 use steps::StepFaults;
 
 const TARGET_CLUSTER_ID: &str = "dGFyZ2V0LW9mLWEtbGluaw";

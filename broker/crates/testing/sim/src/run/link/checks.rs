@@ -6,9 +6,9 @@ use barnabas_metadata::link::{Cutover, SealForm};
 use futures::FutureExt;
 use futures::future::join;
 
-use super::clients::{FIRST_PRODUCER, IDLE_GROUP, UNSELECTED_GROUP};
+use super::clients::{FIRST_PRODUCER, IDLE_GROUP};
 use super::comparison::{LogComparison, first_local_offset};
-use super::pair::ClusterPair;
+use super::pair::{ClusterPair, UNSELECTED_GROUP};
 use crate::client::{
     LogContents, RECREATED_TOPIC, await_committed, await_committed_with_epoch, read_committed,
     read_log, read_range,

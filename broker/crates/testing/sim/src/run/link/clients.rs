@@ -13,10 +13,6 @@ use crate::transfers;
 /// A group that commits [`IDLE_OFFSET`] before the faults, and nothing else.
 pub(super) const IDLE_GROUP: &str = "idle";
 pub(super) const IDLE_OFFSET: i64 = 1;
-/// Like [`IDLE_GROUP`], but the link does not select it.
-pub(super) const UNSELECTED_GROUP: &str = "idle-unselected";
-/// A topic whose first copy the source's deletions overtake.
-pub(super) const OVERTAKEN_TOPIC: &str = "overtaken";
 /// The number of the first producer. The usual producers have lower ones.
 pub(super) const FIRST_PRODUCER: u32 = 70_000;
 

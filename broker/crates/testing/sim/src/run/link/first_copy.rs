@@ -4,8 +4,7 @@ use barnabas_metadata::link::{DesiredState, LinkWarning};
 use futures::FutureExt;
 use tokio::time::Instant;
 
-use super::clients::OVERTAKEN_TOPIC;
-use super::pair::ClusterPair;
+use super::pair::{ClusterPair, OVERTAKEN_TOPIC};
 use crate::client::{LinkAdmin, TopicSpec, create_topics, delete_records, write_value};
 use crate::history::Partition;
 use crate::run::{FOREVER, POLL_INTERVAL};

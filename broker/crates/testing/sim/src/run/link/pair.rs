@@ -11,7 +11,6 @@ use futures::FutureExt;
 use futures::future::{LocalBoxFuture, join};
 use tokio::time::Instant;
 
-use super::clients::{OVERTAKEN_TOPIC, UNSELECTED_GROUP};
 use super::steps::StepFaults;
 use crate::client::{BYSTANDER_TOPIC, LEDGER_TOPIC, LINK, LinkAdmin, RECREATED_TOPIC, Router};
 use crate::cluster::Cluster;
@@ -22,6 +21,10 @@ use crate::run::restore::CopiedLogs;
 use crate::run::{POLL_INTERVAL, Run};
 use crate::scenario::LinkEnding;
 
+/// A group that commits before the faults, but that the link does not select.
+pub(super) const UNSELECTED_GROUP: &str = "idle-unselected";
+/// A topic whose first copy the source's deletions overtake.
+pub(super) const OVERTAKEN_TOPIC: &str = "overtaken";
 /// The limit of each wait, from the end of the random faults. Steps can trigger further ones.
 const STEP_TIMEOUT: Duration = Duration::from_secs(180);
 /// Interval for polling the steps of the cut-over.
