@@ -479,6 +479,8 @@ mod tests {
         // Brokers export these.
         let is_of_broker = |name: &str| {
             name.starts_with("barnabas_backup_")
+                || name.starts_with("barnabas_bucket_")
+                || name.starts_with("barnabas_sweeper_")
                 || name.starts_with("barnabas_tiered_storage_")
                 || name.starts_with("barnabas_tenant_")
                 || name.starts_with("barnabas_link_")

@@ -121,7 +121,7 @@ struct Writer {
     /// Write time of the snapshot; 0 once synced.
     snapshot_written: u64,
     /// Grows whenever [`Writer::snapshot`] changes.
-    snapshots_taken: u64,
+    snapshots_taken: u32,
     /// `partition.metadata` must be synced before the next append.
     has_unsynced_topic_id: bool,
     /// The offset of the [`roll_marker`].
