@@ -8,24 +8,15 @@ use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 
+use super::offset_marker::{ABSENT, LOCAL_FROM};
 use super::producers::{Reset, reset_if_idle};
 use super::{Log, Writer};
-use crate::disk::{DiskError, OpenMode};
+use crate::disk::DiskError;
 use crate::segment::PendingBatch;
 
-const PREFIX: &str = "local-from-";
-/// Apache Kafka removes such files when it opens a log.
-const SUFFIX: &str = ".deleted";
-/// The offset of a log without a marker.
-pub(super) const ABSENT: i64 = i64::MAX;
 /// The offset of a log that got local batches elsewhere: from the bucket, or under other software.
 /// Its marker only tells, once the log is empty, that the producers are local.
 pub(super) const UNKNOWN: i64 = -1;
-
-/// The offset, if `name` is that of a marker.
-pub(super) fn parse(name: &str) -> Option<i64> {
-    name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?.parse().ok()
-}
 
 impl Log {
     /// Whether the last batch is or was at or above the epoch floor, if there is one. Does not
@@ -84,13 +75,12 @@ impl Log {
 
     /// Adds the marker that a log with local batches lacks. The caller holds the writer lock.
     pub(super) fn mark_if_local(&self) -> Result<(), DiskError> {
-        let is_unmarked = self.config().epoch_floor.is_some() && self.local_from() == ABSENT;
+        let is_unmarked = self.local_from() == ABSENT && self.config().epoch_floor.is_some();
         if is_unmarked && self.has_local_batch() { self.create_crossing(UNKNOWN) } else { Ok(()) }
     }
 
     fn create_crossing(&self, offset: i64) -> Result<(), DiskError> {
-        let dir = self.partition_dir();
-        dir.disk().open(&dir.path(&marker_name(offset)), OpenMode::Truncate)?;
+        LOCAL_FROM.create(&self.partition_dir(), offset)?;
         self.local_from.store(offset, Ordering::Release);
         Ok(())
     }
@@ -101,14 +91,8 @@ impl Log {
             return Ok(());
         }
         let dir = self.partition_dir();
-        match dir.disk().remove_file(&dir.path(&marker_name(self.local_from()))) {
-            Err(error) if !error.is_not_found() => return Err(error),
-            _ => self.local_from.store(ABSENT, Ordering::Release),
-        }
+        LOCAL_FROM.remove(&dir, self.local_from())?;
+        self.local_from.store(ABSENT, Ordering::Release);
         self.sync_for_append(|| dir.sync())
     }
-}
-
-fn marker_name(offset: i64) -> String {
-    format!("{PREFIX}{offset}{SUFFIX}")
 }

@@ -16,6 +16,7 @@ mod files;
 mod flush;
 mod local_retention;
 mod missing;
+mod offset_marker;
 mod open;
 mod options;
 mod producers;
@@ -27,7 +28,6 @@ mod replace;
 mod replay;
 mod retention;
 mod roll;
-mod roll_marker;
 mod stats;
 mod timestamp;
 mod truncate;
@@ -124,7 +124,7 @@ struct Writer {
     snapshots_taken: u32,
     /// `partition.metadata` must be synced before the next append.
     has_unsynced_topic_id: bool,
-    /// The offset of the [`roll_marker`].
+    /// The offset of the marker [`offset_marker::CONTIGUOUS_FROM`].
     contiguous_from: i64,
 }
 

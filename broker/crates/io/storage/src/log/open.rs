@@ -7,12 +7,10 @@ use barnabas_disk::DiskMutex;
 use barnabas_wire::Uuid;
 
 use super::files::{ScannedDir, clean_up};
+use super::offset_marker::{ABSENT, CONTIGUOUS_FROM, LOCAL_FROM};
 use super::recovery::{RecoveredLog, Recovery};
 use super::view::View;
-use super::{
-    Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, crossing, remote_file,
-    roll_marker,
-};
+use super::{Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, remote_file};
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, PartitionDir};
 use crate::epoch;
@@ -52,8 +50,8 @@ impl Log {
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
         let names = || scanned.entries.iter().map(|entry| entry.name.as_str());
-        let marker = names().filter_map(roll_marker::parse).min().unwrap_or(roll_marker::ABSENT);
-        let local_from = names().find_map(crossing::parse).unwrap_or(crossing::ABSENT);
+        let marker = names().filter_map(|it| CONTIGUOUS_FROM.parse(it)).min().unwrap_or(ABSENT);
+        let local_from = names().find_map(|it| LOCAL_FROM.parse(it)).unwrap_or(ABSENT);
         let contiguous_from = if options.is_never_compacted { 0 } else { marker };
         (recovery.contiguous_from, recovery.local_from) = (contiguous_from, local_from);
         let has_file = names().any(|name| name == epoch::EPOCH_FILE);

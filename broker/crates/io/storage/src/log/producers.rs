@@ -45,11 +45,14 @@ impl Reset {
             return None;
         }
         if header.has_producer() {
-            let marker = read_marker(header, payload)?;
-            return (marker.coordinator_epoch == SEALING_EPOCH).then_some(Self::Marker);
+            return Self::of_marker(read_marker(header, payload)?);
         }
         let kind = ControlType::from_key(Records::new(*header, payload).next()?.ok()?.key?)?;
         (kind == ControlType::ProducerReset).then_some(Self::Record)
+    }
+
+    fn of_marker(marker: Marker) -> Option<Self> {
+        (marker.coordinator_epoch == SEALING_EPOCH).then_some(Self::Marker)
     }
 }
 
@@ -65,10 +68,11 @@ impl ProducerUpdates {
         payload: &[u8],
         origin: Origin,
     ) -> Result<(), ProducerError> {
-        self.reset = Reset::of(header, payload);
         if !header.has_producer() {
+            self.reset = Reset::of(header, payload);
             return Ok(());
         }
+        self.reset = None;
         let id = header.producer_id;
         let append = self
             .appends
@@ -78,6 +82,7 @@ impl ProducerUpdates {
             return append.add_batch(header);
         }
         if let Some(marker) = read_marker(header, payload) {
+            self.reset = Reset::of_marker(marker);
             self.completed.extend(append.add_marker(header, marker)?);
         }
         Ok(())
@@ -91,10 +96,16 @@ pub(super) fn affects_producers(header: &BatchHeader) -> bool {
 /// Forgets all producers, unless a transaction is open. Returns whether none is.
 pub(super) fn reset_if_idle(producers: &mut Producers) -> bool {
     let is_idle = producers.in_transaction().next().is_none();
-    if is_idle && !is_seeded(Bug::LinkKeepsProducers) {
-        producers.reset();
+    if is_idle {
+        reset(producers);
     }
     is_idle
+}
+
+fn reset(producers: &mut Producers) {
+    if !is_seeded(Bug::LinkKeepsProducers) {
+        producers.reset();
+    }
 }
 
 /// The end-of-transaction marker of a control batch; `None` for other control batches.
@@ -131,8 +142,8 @@ pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Appl
         }
         producers.complete(txn);
     }
-    if updates.reset == Some(Reset::Record) && !is_seeded(Bug::LinkKeepsProducers) {
-        producers.reset();
+    if updates.reset == Some(Reset::Record) {
+        reset(producers);
     }
     let is_reset = updates.reset.is_some_and(|it| it == Reset::Record || reset_if_idle(producers));
     Applied { aborted, is_reset }

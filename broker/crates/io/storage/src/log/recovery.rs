@@ -6,6 +6,7 @@ use std::sync::Arc;
 use barnabas_bugs::{Bug, is_seeded};
 
 use super::files::{FoundFiles, FoundSegment};
+use super::offset_marker::ABSENT;
 use super::producers::{load_snapshot, remove_snapshot};
 use super::remote_file::ensure_snapshot;
 use super::replay::replay;
@@ -93,8 +94,8 @@ impl<'a> Recovery<'a> {
             snapshots: found.snapshots,
             remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
-            contiguous_from: super::roll_marker::ABSENT,
-            local_from: super::crossing::ABSENT,
+            contiguous_from: ABSENT,
+            local_from: ABSENT,
             has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use barnabas_bugs::{Bug, Unpoisoned, invariant, is_seeded};
 
-use super::{Log, LogError, Writer, roll_marker};
+use super::offset_marker::CONTIGUOUS_FROM;
+use super::{Log, LogError, Writer};
 use crate::disk::DiskError;
 use crate::segment::Segment;
 
@@ -41,7 +42,8 @@ impl Log {
             let exists = std::io::ErrorKind::AlreadyExists.into();
             return Err(DiskError::new("roll", &self.dir(), exists));
         }
-        roll_marker::lower(&self.partition_dir(), &mut writer.contiguous_from, old.base())?;
+        // Needs no sync, because directory changes become durable in order.
+        CONTIGUOUS_FROM.lower(&self.partition_dir(), &mut writer.contiguous_from, old.base())?;
         old.finish_writes()?;
         self.take_snapshot(writer)?;
         let next = Segment::create(self.partition_dir(), base, now_ms)?;

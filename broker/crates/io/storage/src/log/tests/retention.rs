@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::disk::read_file;
+use crate::log::offset_marker::CONTIGUOUS_FROM;
 
 fn small(disk: &SimDisk, change: impl FnOnce(&mut LogConfig)) -> Log {
     let mut options = options("/d/topic-0");
@@ -24,7 +25,7 @@ fn bases(log: &Log) -> Vec<i64> {
 
 fn names(disk: &SimDisk) -> Vec<String> {
     let entries = disk.list(std::path::Path::new("/d/topic-0")).unwrap();
-    entries.into_iter().map(|it| it.name).filter(|it| roll_marker::parse(it).is_none()).collect()
+    entries.into_iter().map(|it| it.name).filter(|it| CONTIGUOUS_FROM.parse(it).is_none()).collect()
 }
 
 #[test]
