@@ -4,7 +4,7 @@ use std::error::Error;
 use std::path::Path;
 
 use barnabas_backup::snapshot::SEALED_FILES_LABEL;
-use barnabas_backup::{BackupKey, KeyFileError, TopicBackup};
+use barnabas_backup::{BackupKey, KeyFileError};
 use barnabas_backup_store::{BackupReader, ReadError, UtcTime};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::Bucket;
@@ -43,7 +43,7 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let (first, second) = if list_bytes <= TOPICS_BYTES_MAX {
         let selection = reader.select(Some(summary.generation), &config.selection).await?;
         topics = selection.topics.len();
-        bytes = selection.topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add);
+        bytes = selection.log_bytes();
         (selection.warning.clone(), selection.retention_warning(SystemClock::default().wall_ms()))
     } else {
         let (catalog, stale) = (reader.catalog().await?, summary.stale_partitions.join(", "));

@@ -124,8 +124,8 @@ impl Verify {
         let reader = BackupReader::open(bucket).await?;
         let depth = if self.quick { Depth::Sizes } else { Depth::Checksums };
         if let Some(topic) = &self.topic {
-            let (generation, topic) = reader.topic(topic, self.generation).await?;
-            let topics = [topic];
+            let choice = reader.choose_topic(topic, self.generation).await?;
+            let (generation, topics) = (choice.generation(), [choice.topic]);
             let verification = verify_topics(&reader, &topics, depth).await?;
             let stale = topics[0].stale_partitions().count();
             let mut report = verdict(generation, stale, &verification);

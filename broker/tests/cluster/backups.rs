@@ -8,6 +8,7 @@ use barnabas_backup::{
 };
 use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_generation, verify_topics};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
+use barnabas_tiering::Committer;
 use barnabas_wire::{ErrorCode, Uuid};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
@@ -16,7 +17,7 @@ use crate::TIMEOUT;
 use crate::nodes::TestCluster;
 use crate::support::process::{CLUSTER, broker};
 use crate::support::{eventually, poll};
-use crate::tiered_replicas::produce;
+use crate::tiered_replicas::{EARLIEST_LOCAL, create, produce, producer_at};
 
 const KEY: [u8; 32] = [b'k'; 32];
 const LATEST: i64 = -1;
@@ -105,6 +106,28 @@ fn read_back_replaces_corrupt_segment() {
     let repaired = bucket.latest().generation;
     let verified = || bucket.catalog().read_back.last_verified;
     eventually(TIMEOUT, || verified().is_some_and(|it| it.generation >= repaired));
+}
+
+#[test]
+fn records_damage_that_consumer_finds_on_another_broker() {
+    let (bucket, nodes) = Fixture::start_with(
+        "remote.log.storage.system.enable=true\nremote.log.manager.task.interval.ms=200\n\
+         log.retention.check.interval.ms=200\nlog.initial.task.delay.ms=0\n",
+    );
+    let mut leader = nodes.client(1);
+    create(&mut leader, "t", "1");
+    (0..2).for_each(|at| append(&nodes, at));
+    eventually(TIMEOUT, || leader.offset("t", EARLIEST_LOCAL) == 1);
+    let key = poll(TIMEOUT, || {
+        let first = bucket.await_backup(2).partitions[0].segments[0].clone();
+        matches!(first.id.committer, Committer::Revision(_)).then(|| first.log_key())
+    });
+    bucket.corrupt(&key);
+    eventually(TIMEOUT, || {
+        assert_eq!(producer_at(&mut leader, "t", 0), None);
+        nodes.stderr(0).contains("a broker has read a damaged object")
+    });
+    eventually(TIMEOUT, || bucket.catalog().read_back.damaged.contains(&key));
 }
 
 #[test]
@@ -235,6 +258,10 @@ fn append(nodes: &TestCluster, at: i64) {
 
 impl Fixture {
     fn start() -> (Self, TestCluster) {
+        Self::start_with("")
+    }
+
+    fn start_with(settings: &str) -> (Self, TestCluster) {
         let dir = TempDir::new().expect("temp dir should be created");
         let root = dir.path().display().to_string();
         // The layout of a mounted Secret.
@@ -251,7 +278,7 @@ impl Fixture {
             "barnabas.bucket.url={url}\nbarnabas.bucket.orphan.grace.ms=200\n\
              barnabas.backup.enable=true\nbarnabas.backup.interval.ms=300\n\
              barnabas.backup.generations=1\nbarnabas.backup.key.file={root}/key\n\
-             barnabas.backup.secrets.dir={root}/secrets\n"
+             barnabas.backup.secrets.dir={root}/secrets\n{settings}"
         ));
         let settings = StoreSettings::new(url.parse().expect("URL should be valid"));
         let store = Bucket::open(&LocalStores, &settings).expect("bucket should open");
@@ -280,7 +307,7 @@ impl Fixture {
 
     fn await_backup(&self, end_offset: i64) -> TopicBackup {
         poll(TIMEOUT, || {
-            let (_, topic) = self.runtime.block_on(self.reader.topic("t", None)).ok()?;
+            let topic = self.runtime.block_on(self.reader.choose_topic("t", None)).ok()?.topic;
             (topic.partitions[0].end_offset == end_offset).then_some(topic)
         })
     }

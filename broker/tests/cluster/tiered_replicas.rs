@@ -12,7 +12,7 @@ use crate::support::client::Client;
 use crate::support::{eventually, now_ms, requests};
 
 const EARLIEST: i64 = -2;
-const EARLIEST_LOCAL: i64 = -4;
+pub(crate) const EARLIEST_LOCAL: i64 = -4;
 /// Holds one batch.
 const SEGMENT_BYTES: i64 = 1_500;
 /// Name, `local.retention.bytes` and log start offset. The first fetch of a new replica returns
@@ -69,7 +69,7 @@ fn check_history(leader: &mut Client, topic: &str, start: i64) {
     }
 }
 
-fn create(client: &mut Client, name: &str, local_bytes: &str) {
+pub(crate) fn create(client: &mut Client, name: &str, local_bytes: &str) {
     let segment_bytes = SEGMENT_BYTES.to_string();
     let configs = [
         ("remote.storage.enable", "true"),

@@ -173,8 +173,8 @@ fn restore_without_pack(cleanup_policy: &str) -> (TempDir, Fixture, Vec<Bytes>) 
     let source = dir.path().join(CLUSTER);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.expect("runtime should start");
-    let found = runtime.block_on(open_reader(&source).topic("t", None));
-    let (_, topic) = found.expect("topic should be backed up");
+    let found = runtime.block_on(open_reader(&source).choose_topic("t", None));
+    let topic = found.expect("topic should be backed up").topic;
     assert_eq!(Vec::from_iter(topic.segments().map(|it| it.end_offset)), [1, 3, 4]);
     let lost = topic.partitions[0].segments[1].log_key();
     fs::remove_file(source.join(&lost)).expect("pack should exist");

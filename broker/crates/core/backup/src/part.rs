@@ -105,6 +105,9 @@ pub struct Part {
     /// The partitions without which the coordinator has ended a phase.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stale: Vec<PartitionId>,
+    /// The log keys of the segments that have failed a read on the broker.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub corrupt: BTreeSet<String>,
 }
 
 /// One partition of a [`Part`].

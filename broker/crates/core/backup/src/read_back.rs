@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::generation::Generation;
 
-/// What the coordinator knows about the integrity of the bucket. The read-back, the sweeper and the
-/// rewriting of packs all record their findings here.
+/// What the coordinator knows about the integrity of the bucket. The read-back, the sweeper, the
+/// rewriting of packs and all other reads all record their findings here.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReadBack {
@@ -77,6 +77,11 @@ impl ReadBack {
             self.clear(&key);
         }
         !is_intact && insert(&mut self.damaged, key)
+    }
+
+    /// Records a segment that has failed another read. A later sample reads it again.
+    pub fn record_corrupt(&mut self, log_key: &str) {
+        insert(&mut self.damaged, log_key.to_owned());
     }
 
     /// Records that all of the newest generation's data in an object is intact.

@@ -34,6 +34,11 @@ pub struct Selection {
 }
 
 impl Selection {
+    /// The size of the record batches.
+    pub fn log_bytes(&self) -> u64 {
+        self.topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add)
+    }
+
     /// Removes and returns the `wanted` topics that were deleted before the generation. Of topics
     /// with the same name, only the latest is restored, and those wanted by id, as `NAME-ID`.
     ///

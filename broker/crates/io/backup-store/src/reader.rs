@@ -186,16 +186,6 @@ impl BackupReader {
         }
     }
 
-    /// The generation and the topic of [`choose_topic`](Self::choose_topic).
-    pub async fn topic(
-        &self,
-        name_or_id: &str,
-        generation: Option<u64>,
-    ) -> Result<(u64, TopicBackup), ReadError> {
-        let choice = self.choose_topic(name_or_id, generation).await?;
-        Ok((choice.generation(), choice.topic))
-    }
-
     /// Reads a part of the running generation, which follows `previous`.
     pub async fn part(&self, key: &str, previous: &Generation) -> Result<Part, ReadError> {
         let bytes = self.store.get(key).await?.bytes;

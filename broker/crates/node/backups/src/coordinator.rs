@@ -150,7 +150,7 @@ impl Progress {
         metadata: &dyn Metadata,
         catalog: &mut Catalog,
     ) -> Result<bool> {
-        self.read_new_parts(backups).await?;
+        self.read_new_parts(backups, catalog).await?;
         let latest = metadata.image();
         let stale = self.missing(&latest);
         if !stale.is_empty() {
@@ -181,11 +181,16 @@ impl Progress {
         Ok(true)
     }
 
-    async fn read_new_parts(&mut self, backups: &Backups) -> Result<()> {
+    async fn read_new_parts(&mut self, backups: &Backups, catalog: &Catalog) -> Result<()> {
         let prefix = self.running.parts_prefix(backups.bucket.cluster_id());
         for object in backups.bucket.reader().list(&prefix).await? {
             if !self.parts.contains(&object.key) {
-                self.coverage.add(backups.reader.part(&object.key, &self.previous.content).await?);
+                let part = backups.reader.part(&object.key, &self.previous.content).await?;
+                for key in &part.corrupt {
+                    tracing::warn!(key, "a broker has read a damaged object");
+                    backups.findings.update(catalog, |it| it.record_corrupt(key));
+                }
+                self.coverage.add(part);
                 self.parts.insert(object.key);
             }
         }

@@ -235,7 +235,9 @@ fn snapshot(
     // Reading the log in every generation would keep the files of idle partitions open.
     let suspects = previous.segments.iter().rev().filter(|_| follows_restart);
     let rewritten = suspects.skip_while(|it| !cut.lineage.contains(it));
-    let rewritten: Vec<_> = rewritten.take_while(|it| has_rewritten(log, it)).collect();
+    // A restart raises the leader epoch, unless the metadata went back.
+    let is_suspect = end.leader_epoch <= previous.leader_epoch;
+    let rewritten: Vec<_> = rewritten.take_while(|it| has_rewritten(log, it, is_suspect)).collect();
     reusable.retain(|it| !rewritten.contains(&it));
     let is_rewritten = !rewritten.is_empty();
     Ok(Some(Snapshot {

@@ -94,6 +94,7 @@ async fn step(backups: &Backups, policy: &Policy, slot: &mut Option<Uploads>) ->
     if !part.entries.is_empty() || !part.unreadable.is_empty() {
         let epochs: Vec<_> =
             part.entries.iter().map(|it| (key_of(it), it.log.leader_epoch)).collect();
+        part.corrupt = backups.bucket.take_corrupt();
         if catalog.uses_v2 {
             part.shrink(&uploads.previous);
         }

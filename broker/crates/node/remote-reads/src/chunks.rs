@@ -184,7 +184,8 @@ impl Chunks {
         self.metrics.remote_reads().downloaded_bytes.inc_by(bytes.len() as u64);
         let chunks = Arc::clone(&self);
         let store = move || -> Result<Chunk, LoadError> {
-            let batches = chunk::verify(&segment.log_key(), &span, &bytes)?;
+            let batches = chunk::verify(&segment.log_key(), &span, &bytes)
+                .inspect_err(|_| chunks.bucket.add_corrupt(&segment))?;
             let resident = chunks.admit_resident(&key(&segment, &span), bytes.len());
             let is_resident = AtomicBool::new(resident.is_some());
             let stored = match resident {

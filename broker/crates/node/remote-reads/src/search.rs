@@ -116,6 +116,7 @@ impl Lookup<'_> {
                 scanned.map_err(|error| LoadError::Corrupt { key, reason: error.to_string() })
             }))
         };
-        self.replica.search(self.reader, job).await?
+        let found = self.replica.search(self.reader, job).await?;
+        found.inspect_err(|_| self.sources.bucket.add_corrupt(segment))
     }
 }

@@ -1,10 +1,12 @@
 //! Builds the batches that end a restored log. No I/O.
 
+use std::ops::Range;
+
 use barnabas_backup::PartitionBackup;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::link::SealForm;
 use barnabas_records::control::producer_reset_batch;
-use barnabas_records::{BatchBuilder, BatchOptions, emptied};
+use barnabas_records::{BatchBuilder, BatchHeader, BatchOptions, emptied};
 use barnabas_storage::OpenTransaction;
 use bytes::Bytes;
 
@@ -32,13 +34,12 @@ pub(crate) fn tail(backup: &PartitionBackup, log: LoadedLog, epoch: i32) -> Byte
     let timestamp_ms = backup.segments.last().map_or(0, |last| last.uploaded_ms);
     let mut bytes = Vec::new();
     if log_end < backup.end_offset {
-        let mut filler = BatchBuilder::new(BatchOptions {
-            base_offset: backup.end_offset - 1,
-            partition_leader_epoch: if is_read_only { last_epoch } else { epoch },
-            ..BatchOptions::default()
-        });
-        filler.append(timestamp_ms, None, None);
-        bytes.extend_from_slice(&emptied(&filler.build().header()).to_bytes());
+        let epoch = if is_read_only { last_epoch } else { epoch };
+        bytes.extend_from_slice(&filler(
+            backup.end_offset - 1..backup.end_offset,
+            epoch,
+            timestamp_ms,
+        ));
     }
     if is_read_only {
         return bytes.into();
@@ -65,6 +66,18 @@ pub(crate) fn tail(backup: &PartitionBackup, log: LoadedLog, epoch: i32) -> Byte
         bytes.extend_from_slice(&batch.to_bytes());
     }
     bytes.into()
+}
+
+/// A batch without records that ends `offsets`, and covers as many of them as a batch can.
+pub(crate) fn filler(offsets: Range<i64>, epoch: i32, timestamp_ms: i64) -> Bytes {
+    let last_offset_delta = i32::try_from(offsets.end - offsets.start).unwrap_or(i32::MAX) - 1;
+    let mut batch = BatchBuilder::new(BatchOptions {
+        base_offset: offsets.end - 1 - i64::from(last_offset_delta),
+        partition_leader_epoch: epoch,
+        ..BatchOptions::default()
+    });
+    batch.append(timestamp_ms, None, None);
+    emptied(&BatchHeader { last_offset_delta, ..batch.build().header() }).to_bytes()
 }
 
 #[cfg(test)]

@@ -1,10 +1,12 @@
 //! Builds the batches that stand in for lost segments of a downloaded log. No I/O.
 
+use barnabas_records::ControlType;
 use barnabas_records::control::end_txn_batch;
-use barnabas_records::{BatchBuilder, BatchHeader, BatchOptions, ControlType, emptied};
 use barnabas_storage::OpenTransaction;
 use barnabas_tiering::RemoteSegment;
 use bytes::Bytes;
+
+use crate::batches::filler;
 
 /// The end of a log whose next segment is lost.
 pub(crate) struct Gap {
@@ -44,15 +46,7 @@ impl Gap {
             next = offset + 1;
         }
         if next < end_offset {
-            let last_offset_delta = i32::try_from(end_offset - next).unwrap_or(i32::MAX) - 1;
-            let mut filler = BatchBuilder::new(BatchOptions {
-                base_offset: end_offset - 1 - i64::from(last_offset_delta),
-                partition_leader_epoch: self.epoch,
-                ..BatchOptions::default()
-            });
-            filler.append(timestamp_ms, None, None);
-            let header = BatchHeader { last_offset_delta, ..filler.build().header() };
-            bytes.extend_from_slice(&emptied(&header).to_bytes());
+            bytes.extend_from_slice(&filler(next..end_offset, self.epoch, timestamp_ms));
         }
         bytes.into()
     }

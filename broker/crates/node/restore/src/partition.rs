@@ -171,7 +171,10 @@ impl PartitionLoad<'_> {
         let mut reader = SegmentReader::new(segment, self.backup.leader_epoch);
         loop {
             let records = match reader.read(store).await {
-                Err(error) if error.is_damage() => return Err(RestoreError::Damaged(error)),
+                Err(error) if error.is_damage() => {
+                    bucket.add_corrupt(segment);
+                    return Err(RestoreError::Damaged(error));
+                }
                 result => result?,
             };
             let Some(records) = records else { return Ok(()) };

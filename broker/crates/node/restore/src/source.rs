@@ -43,7 +43,7 @@ pub(crate) async fn pinned_topic(
     pinned: TopicRestore,
 ) -> Result<TopicBackup, RestoreError> {
     let id = pinned.source_topic_id.to_string();
-    Ok(own_backups(bucket).topic(&id, Some(pinned.generation)).await?.1)
+    Ok(own_backups(bucket).choose_topic(&id, Some(pinned.generation)).await?.topic)
 }
 
 /// The segments of a restored cluster, including the deleted topics that `image` has again.
@@ -81,6 +81,7 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, R
     let generation = pinned.or(context.source.generation);
     let selection = reader.select(generation, &context.source.selection).await?;
     let retention_warning = selection.retention_warning(context.partitions.clock().wall_ms());
+    let log_bytes = selection.log_bytes();
     let Selection { summary, topics, warning } = selection;
     let key = match context.source.key_file.clone() {
         Some(path) => {
@@ -102,7 +103,6 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, R
     if key.is_none() && summary.secrets.is_some() {
         tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
     }
-    let log_bytes = topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add);
     let topics = topics.iter().map(metadata_of).collect();
     let source = ClusterRestore {
         source_cluster_id: reader.cluster_id().to_owned(),

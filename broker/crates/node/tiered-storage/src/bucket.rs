@@ -1,10 +1,11 @@
 //! A node's handle to its cluster's part of the bucket.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex};
 
+use barnabas_bugs::Unpoisoned;
 use barnabas_objects::{Bucket, Version};
 use barnabas_runtime::Clock;
 use barnabas_runtime::disk::DiskThreads;
@@ -16,6 +17,8 @@ use crate::quota::CopyQuota;
 
 /// Threads that read segments for uploads.
 const DISK_THREADS: usize = 4;
+/// The limit of the corrupt objects that wait to be reported.
+const CORRUPT_KEYS_MAX: usize = 100;
 
 /// The manifest that this broker wrote last, unless a write has failed since. The lock serializes
 /// the broker's writers.
@@ -38,6 +41,8 @@ pub struct ClusterBucket {
     pub(crate) quota: CopyQuota,
     /// The monotonic time at which an upload last made progress.
     pub(crate) progress_ms: AtomicI64,
+    /// The log keys of the segments that failed a read since the last report.
+    corrupt: Mutex<BTreeSet<String>>,
     threads: DiskThreads,
 }
 
@@ -64,6 +69,7 @@ impl ClusterBucket {
             recent: Mutex::default(),
             quota: CopyQuota::default(),
             progress_ms: AtomicI64::new(i64::MIN),
+            corrupt: Mutex::default(),
             threads: DiskThreads::start("bucket", DISK_THREADS)?,
         })
     }
@@ -87,6 +93,19 @@ impl ClusterBucket {
     /// The store, read-only. Needs no claim.
     pub fn reader(&self) -> &Bucket {
         &self.reader
+    }
+
+    /// Notes that a segment has failed a read, unless it is in the restore source.
+    pub fn add_corrupt(&self, segment: &RemoteSegment) {
+        let mut keys = self.corrupt.lock().unpoisoned();
+        if keys.len() < CORRUPT_KEYS_MAX && !segment.is_foreign(&self.cluster_id) {
+            keys.insert(segment.log_key());
+        }
+    }
+
+    /// Removes and returns the log keys of the [noted](Self::add_corrupt) segments.
+    pub fn take_corrupt(&self) -> BTreeSet<String> {
+        std::mem::take(&mut self.corrupt.lock().unpoisoned())
     }
 
     /// The restore source, read-only.

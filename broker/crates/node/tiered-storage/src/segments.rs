@@ -148,6 +148,7 @@ impl ClusterBucket {
             None => store.get(&key).await?.bytes,
         };
         if crc32c(&bytes) != segment.index_crc {
+            self.add_corrupt(segment);
             return Err(BucketError::corrupt(&key, CHECKSUM_MISMATCH));
         }
         Ok(bytes)

@@ -162,11 +162,14 @@ impl Broker {
 
     /// Tries to append one record, and returns its offset.
     pub(super) fn try_produce(&self, options: BatchOptions) -> Result<i64, PartitionError> {
+        self.append(self.batch(options))
+    }
+
+    pub(super) fn append(&self, batch: EncodedBatch) -> Result<i64, PartitionError> {
         let (replica, clock) = (self.replica(), self.bucket.clock.as_ref());
         let source =
             AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
-        let appended =
-            replica.append(&[self.batch(options)], source, clock, &self.partitions.waiters)?;
+        let appended = replica.append(&[batch], source, clock, &self.partitions.waiters)?;
         Ok(appended.0.first_offset)
     }
 
@@ -190,7 +193,7 @@ impl Broker {
         }
     }
 
-    fn batch(&self, options: BatchOptions) -> EncodedBatch {
+    pub(super) fn batch(&self, options: BatchOptions) -> EncodedBatch {
         let mut batch = BatchBuilder::new(options);
         batch.append(self.bucket.clock.wall_ms(), None, Some(&[7; 1000]));
         batch.build()

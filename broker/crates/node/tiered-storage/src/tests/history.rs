@@ -1,10 +1,13 @@
 //! Remote history survives lost volumes, outdated manifests and compaction gaps.
 
+use std::sync::Arc;
+
 use barnabas_metadata::restore::RestorePhase;
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader};
-use barnabas_records::BatchOptions;
-use barnabas_tiering::RemoteSegment;
+use barnabas_records::{BatchOptions, DeleteHorizon, EncodedBatch, Filtered, filter};
+use barnabas_storage::ExportRequest;
+use barnabas_tiering::{Committer, RemoteSegment};
 
 use super::broker::{Broker, KEY, RESTORED_EPOCH, simulate};
 use super::store::Fault;
@@ -231,17 +234,43 @@ fn keeps_segment_whose_epoch_was_compacted_away_locally() {
 }
 
 #[test]
-fn only_newer_local_record_shows_that_segment_was_rewritten() {
+fn finds_rewritten_segment_by_timestamp_size_or_checksum() {
     simulate(|store| async move {
         let broker = tiered(&store).await;
-        let manifest = broker.bucket.manifest(partition_id(KEY), None).await.unwrap().unwrap();
-        let end = broker.try_produce(BatchOptions::default()).unwrap() + 1;
-        let is_rewritten = |end_offset, max_timestamp_ms| {
-            let first = manifest.segments()[0].clone();
-            let segment = RemoteSegment { end_offset, max_timestamp_ms, ..first };
-            has_rewritten(&broker.replica().log, &segment)
+        let same = upload_batch(&broker, broker.batch(BatchOptions::default())).await;
+        let log = &broker.replica().log;
+        let is_rewritten = |edit: fn(&mut RemoteSegment)| {
+            let mut segment = same.clone();
+            edit(&mut segment);
+            [false, true].map(|is_suspect| has_rewritten(log, &segment, is_suspect))
         };
-        assert!(is_rewritten(end, i64::MIN) && !is_rewritten(end, i64::MAX));
-        assert!(!is_rewritten(1, i64::MIN) && !is_rewritten(end + 1, i64::MIN));
+        assert_eq!(is_rewritten(|_| {}), [false, false]);
+        assert_eq!(is_rewritten(|it| it.max_timestamp_ms -= 1), [true, true]);
+        assert_eq!(is_rewritten(|it| it.log_bytes += 1), [false, true]);
+        assert_eq!(is_rewritten(|it| it.log_crc ^= 1), [true, true]);
+        assert_eq!(is_rewritten(|it| it.base_offset = 0), [false, false], "partly local");
+        assert_eq!(is_rewritten(|it| it.end_offset += 1), [false, false], "beyond the log");
     });
+}
+
+#[test]
+fn other_delete_horizon_is_no_rewrite() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let batch = broker.batch(BatchOptions::default());
+        let horizon = DeleteHorizon { at_ms: 7, always: true };
+        let cleaned = filter(&batch.header(), batch.parts()[1], horizon, |_| true);
+        let Ok(Filtered::Rewritten(cleaned)) = cleaned else { panic!("{cleaned:?}") };
+        let segment = upload_batch(&broker, cleaned).await;
+        let of_other_replica = RemoteSegment { log_crc: !segment.log_crc, ..segment };
+        assert!(!has_rewritten(&broker.replica().log, &of_other_replica, true));
+    });
+}
+
+/// Appends a batch, and uploads it as a backup would.
+async fn upload_batch(broker: &Broker, batch: EncodedBatch) -> RemoteSegment {
+    let from = broker.append(batch).unwrap();
+    let request = ExportRequest { from, until: from + 1, max_bytes: u64::MAX, previous: None };
+    let slice = Arc::new(broker.replica().log.export(&request).unwrap().unwrap());
+    broker.bucket.upload(partition_id(KEY), Committer::Generation(1), &slice).await.unwrap()
 }
