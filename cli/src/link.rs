@@ -27,8 +27,8 @@ use crate::watch::Watch;
 pub(crate) enum LinkCommand {
     /// Start copying topics and group offsets from another cluster. The copies are read-only.
     ///
-    /// The first link raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.4.0 cannot
-    /// join the cluster until you lower it again.
+    /// The first link raises `barnabas.extensions.version`. Lower it again before you run Apache
+    /// Kafka or an earlier release in the cluster.
     Create(Box<Create>),
     /// List links with their state and lag.
     List {

@@ -48,8 +48,8 @@ pub(crate) enum TenantCommand {
     },
     /// Create a tenant. It grants no access; ACLs do.
     ///
-    /// The first tenant raises `barnabas.extensions.version`. Apache Kafka and Barnabas 0.4.0
-    /// cannot join the cluster until you lower it again.
+    /// The first tenant raises `barnabas.extensions.version`. Lower it again before you run Apache
+    /// Kafka or an earlier release in the cluster.
     Create {
         /// Tenant name.
         name: String,

@@ -59,8 +59,7 @@ pub(super) async fn run(
     let mut report = Box::pin(comparison).await?;
     // The brokers have inspected more groups meanwhile.
     let status = target.status(&verify.name, false).await.unwrap_or(status);
-    if status.link.phase == LinkPhase::Mirroring
-        && !(status.is_observed && status.link.is_copying())
+    if !status.is_observed || status.link.phase == LinkPhase::Mirroring && !status.link.is_copying()
     {
         let text = "unselected groups are unknown, because no broker is observing the source";
         report.warnings.push(text.to_owned());

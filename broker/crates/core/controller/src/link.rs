@@ -9,11 +9,10 @@ mod tests;
 mod topics;
 
 use barnabas_metadata::link::{
-    COPY_GAPS_LEVEL, CutoverKind, Link, LinkDefinition, LinkPhase, LinkRequest, LinkResponse,
-    LinkState, LinkStep, LinkedTopic, Problem, TopicAccess, producer_id_floor_record,
-    validate_name,
+    CutoverKind, Link, LinkDefinition, LinkPhase, LinkRequest, LinkResponse, LinkState, LinkStep,
+    LinkedTopic, Problem, TopicAccess, producer_id_floor_record, validate_name,
 };
-use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
+use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LINKS_V2, MetadataRecord};
 use barnabas_wire::ErrorCode;
 use rand::RngCore;
 
@@ -53,7 +52,7 @@ impl Controller {
             self.awaits_verification(link, topic).then_some(&link.name)
         });
         match unverified {
-            Some(link) if level < COPY_GAPS_LEVEL => Err(format!(
+            Some(link) if level < EXTENSIONS_LINKS_V2 => Err(format!(
                 "link {link} reports CompactionMissed, which Barnabas 0.4.0 would ignore: first \
                  approve or delete those copies, and remove the approvals after lowering the level"
             )),

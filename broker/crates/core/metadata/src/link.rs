@@ -27,9 +27,6 @@ pub use validation::validate_name;
 use crate::image::Image;
 use crate::reserved::digest;
 
-/// The first level of `barnabas.extensions.version` whose nodes all keep [`LinkedTopic::gaps`].
-pub const COPY_GAPS_LEVEL: i16 = 2;
-
 impl Image {
     /// The link state of a topic, if a link keeps clients from writing to it.
     #[must_use]

@@ -125,7 +125,7 @@ impl SealForm {
     /// The form of new seals at a level of `barnabas.extensions.version`.
     #[must_use]
     pub fn at_level(level: i16) -> Self {
-        if level >= 2 { Self::Epoch } else { Self::Record }
+        if level >= crate::EXTENSIONS_LINKS_V2 { Self::Epoch } else { Self::Record }
     }
 }
 

@@ -210,9 +210,11 @@ fn topic_warnings(image: &Image, link: &Link) -> Vec<LinkWarning> {
         );
         (name, message)
     });
-    // A failover ends the problem, but not the doubt.
-    let unverified =
-        names(&|name, it| !it.is_read_only() && link.definition.awaits_verification(name, it));
+    // A failover ends the problem, but not the doubt. An approval may predate the copy.
+    let unverified = names(&|name, it| {
+        it.gaps.may_miss_removals
+            && it.is_read_only() != link.definition.awaits_verification(name, it)
+    });
     let unverified = unverified.map(|name| (name, missed_removals(name)));
     let mut warnings = LinkWarning::list(LinkWarning::FIRST_COPY, incomplete);
     warnings.extend(LinkWarning::list(LinkWarning::RECORDS_SKIPPED, skipped));

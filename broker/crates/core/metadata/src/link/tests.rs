@@ -160,5 +160,6 @@ fn reports_gaps_of_first_copy_without_coordinator() {
     link.definition = definition("old:1", "t");
     link.definition.approvals = vec![format!("t:{COMPACTION_VERIFIED}")];
     assert_eq!(link.definition.validate(), Ok(()));
-    assert_eq!(reasons(&link, TopicAccess::Mirroring), warnings);
+    assert_eq!(reasons(&link, TopicAccess::Mirroring), format!("{warnings} CompactionMissed"));
+    assert_eq!(reasons(&link, TopicAccess::Released), warnings);
 }

@@ -99,7 +99,7 @@ impl Lane {
         } else if !self.has_moved(led, log) {
             led.progress().gaps.has_skipped = true;
             // The skip is durable, so its report must be stored first where that is possible.
-            if led.may_miss_removals && !led.topic.gaps.has_skipped {
+            if led.stores_gaps && !led.topic.gaps.has_skipped {
                 return Err(self.state.unavailable(led, &"its link state is not stored yet"));
             }
             tracing::warn!(
