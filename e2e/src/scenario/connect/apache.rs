@@ -20,6 +20,8 @@ use super::workers::TIMEOUT;
 
 /// The source's address in the example.
 pub(super) const STRIMZI_ADDRESS: &str = "shop-kafka-bootstrap.strimzi.svc:9093";
+/// A host name in the broker's certificate.
+pub(super) const SERVICE: &str = "source";
 pub(in crate::scenario) const USER: &str = "mirror";
 /// Has characters that need escaping in a JAAS configuration.
 const PASSWORD: &str = r#"source "pass\word";"#;
@@ -62,7 +64,7 @@ impl Apache {
             file: "broker",
             common_name: "broker",
             organization: None,
-            names: &[],
+            names: &[SERVICE],
             addresses: &[ip],
         })?;
         let keystore = dir.path().join("broker.pem").display().to_string();

@@ -13,7 +13,7 @@ use barnabas_wire::api::delete_records::{
 };
 use serde_json::{Value, json};
 
-use super::apache::{Apache, STRIMZI_ADDRESS};
+use super::apache::{Apache, SERVICE, STRIMZI_ADDRESS};
 use super::manifests::{example_with, resource};
 use super::workers::{TIMEOUT, Workers};
 use crate::scenario::context::Fixture;
@@ -44,6 +44,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
         ("a target topic that differs is reported", &|| differing_topic(&workers)),
         ("a group needs an offset in an empty partition", &|| idle_partition(&workers)),
         ("deleted records and a recreated topic are found", &|| gaps(&workers, &source)),
+        ("history is kept if only the workers reach the source", &|| unmeasured(&workers, &source)),
     ]);
     outcome.map_err(|error| source.cluster.with_log_tails(&error))?;
     source.cluster.kill_all();
@@ -168,6 +169,38 @@ fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     workers.await_reason(MIRROR, "Warning", "RecordsLost")?;
     let annotation = errors.split_whitespace().find(|word| word.contains("/accept-gaps="));
     accept(workers, annotation.context(format!("no annotation in: {errors}"))?)
+}
+
+/// The operator cannot resolve a Service name without a namespace.
+fn unmeasured(workers: &Workers<'_>, source: &Apache) -> Result<()> {
+    let (ip, port) = source.address.split_once(':').context("no port")?;
+    let ports = json!([{"port": port.parse::<u16>()?}]);
+    let metadata = json!({"name": SERVICE, "labels": {"kubernetes.io/service-name": SERVICE}});
+    workers.apply(&json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"ports": ports},
+    }))?;
+    workers.apply(&json!({
+        "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": metadata,
+        "addressType": "IPv4", "ports": ports, "endpoints": [{"addresses": [ip]}],
+    }))?;
+    set_state(workers, "stopped", "Ready", "Stopped")?;
+    let set_address =
+        |it: &str| workers.patch(MIRROR, &json!({"source": {"bootstrapServers": it}}));
+    set_address(&format!("{SERVICE}:{port}"))?;
+    let mut client = connect(source)?;
+    client.create_topic("unmeasured", 1, &[])?;
+    produce(&mut client, "unmeasured", 10, kafka::now_ms() - 30 * 24 * HOUR_MS)?;
+    workers.patch(MIRROR, &json!({"state": "running"}))?;
+    workers.until("the records are copied", || {
+        let mut target = workers.fixture.connect(CLUSTER)?;
+        ensure!(target.connection.end_offset("unmeasured", 0)? >= 10, "the copy is incomplete");
+        Ok(())
+    })?;
+    let mut target = workers.fixture.connect(CLUSTER)?;
+    let retention = target.connection.topic_config("unmeasured", "retention.ms")?;
+    ensure!(retention.as_deref() == Some("-1"), "the copy had retention.ms {retention:?}");
+    set_address(&source.address)?;
+    workers.await_running(MIRROR).map(drop)
 }
 
 fn lost_source(workers: &Workers<'_>) -> Result<()> {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::Extensions;
+use barnabas_metadata::EXTENSIONS_LATEST;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, ResourceExt};
@@ -100,7 +101,7 @@ async fn extensions_level(
     // The edit that changes the image may also withdraw a request that was just carried out.
     let may_be_raised =
         may_be_raised_unseen(cluster, observed) || formed_before(observed) && ran_links;
-    known.max(may_be_raised.into())
+    if known == 0 && may_be_raised { EXTENSIONS_LATEST } else { known }
 }
 
 /// The operator of 0.4.0 wrote no number.

@@ -31,17 +31,17 @@ pub(super) fn is_closed(config: &Config) -> bool {
 }
 
 /// Closes the gate of a source connector whose topics are unchecked, if it is about to start on
-/// new topics of a source that was not measured. A closed gate stays closed.
+/// new topics without waiting for a measurement. A closed gate stays closed.
 pub(super) fn close(
     source: &mut Desired,
     live: Option<LiveConnector>,
     mirror: &KafkaMirror,
-    was_measured: bool,
+    awaits_source: bool,
 ) {
     let is_new =
         |it: LiveConnector| it.is_outdated || matches!(it.state, State::Stopped | State::Paused);
     let starts = source.state == TargetState::Running && live.is_none_or(is_new);
-    if (starts && !was_measured || live.is_some_and(|it| it.is_gated))
+    if (starts && !awaits_source || live.is_some_and(|it| it.is_gated))
         && let Ok(config) = &mut source.config
     {
         config.insert(KEY.to_owned(), vec![Part::Literal(value(mirror))]);

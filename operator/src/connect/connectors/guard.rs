@@ -103,9 +103,7 @@ pub(super) fn await_measurement(
     }
     let is_current = status.observed_generation == mirror.metadata.generation;
     let waited = if is_current { unchecked_for(status, now) } else { SignedDuration::ZERO };
-    let is_lost = sample.is_none()
-        && was_measured(mirror, status)
-        && !accepts(mirror, Reason::SourceUnreachable);
+    let is_lost = sample.is_none() && awaits_source(mirror, status);
     let is_outdated = live.is_some_and(|it| it.is_outdated);
     let idle = match live.map(|it| it.state) {
         None | Some(State::Stopped) => Some(TargetState::Stopped),
@@ -130,8 +128,13 @@ pub(super) fn await_measurement(
     }
 }
 
+/// Whether a start or a new topic selection waits for a measurement, however long that takes.
+pub(super) fn awaits_source(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
+    was_measured(mirror, status) && !accepts(mirror, Reason::SourceUnreachable)
+}
+
 /// Whether the operator has measured the source at its current address.
-pub(super) fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
+fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
     status.source_address.as_ref() == Some(&mirror.spec.source.bootstrap_servers)
 }
 

@@ -320,6 +320,7 @@ impl Pass<'_> {
                 let admin = connections.admin(&runtime.cluster);
                 let mut target = mirror::target(mirror, runtime, admin, self.sampler.last(&name));
                 let is_new = status.source_cluster_id.is_none() && status.source_address.is_none();
+                let is_new = is_new && target.repairs;
                 target.has_started_unchecked = listing.get(&name).is_some_and(|live| {
                     !live.tasks.is_empty() && (is_new || gate::is_closed(&live.config))
                 });
@@ -368,7 +369,7 @@ impl Pass<'_> {
                     self.now,
                 );
                 if !is_checked && desired.name == mirror.source_connector() {
-                    gate::close(desired, live, mirror, guard::was_measured(mirror, &status));
+                    gate::close(desired, live, mirror, guard::awaits_source(mirror, &status));
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::RestorePhase;
-use barnabas_crds::config::dynamic::has_dynamic_retention;
+use barnabas_crds::config::dynamic::{has_dynamic_retention, tag_version};
 
 use crate::cluster::history::History;
 use crate::cluster::plan::config_files::is_same_image;
@@ -22,8 +22,9 @@ pub(super) fn keep_retention(mut spec: Spec, history: &History, observed: &Obser
         return spec;
     };
     let pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
-    let is_dynamic = has_dynamic_retention(spec.image_given.then_some(spec.image.as_str()))
-        && pods.filter_map(image::from_pod_spec).all(|it| is_same_image(it, &spec.image));
+    let is_dynamic =
+        has_dynamic_retention(Some(&*spec.image).filter(|it| spec.image_given || is_earlier(it)))
+            && pods.filter_map(image::from_pod_spec).all(|it| is_same_image(it, &spec.image));
     let is_kept = is_dynamic
         && new.source == old.source
         && new.storage.without_retention() == old.storage.without_retention();
@@ -33,6 +34,11 @@ pub(super) fn keep_retention(mut spec: Spec, history: &History, observed: &Obser
         bucket.storage.clone_from(&old.storage);
     }
     spec
+}
+
+/// Whether the tag names an earlier release, as when the chart's `brokerImage` is pinned.
+fn is_earlier(image: &str) -> bool {
+    tag_version(image).is_some_and(|it| Some(it) < tag_version(crate::BROKER_IMAGE))
 }
 
 /// Returns `spec` with the bucket settings that the nodes get.

@@ -177,3 +177,16 @@ fn retention_of_backups_restarts_only_images_that_may_need_it() {
         assert!(predicted.eq([if is_dynamic { Reconfigure } else { Restart }]), "{image:?}");
     }
 }
+
+#[test]
+fn retention_of_backups_is_static_if_default_image_is_of_earlier_release() {
+    let mut raw = resource();
+    with_bucket(&mut raw);
+    let mut spec = parse(&raw, ID, &defaults()).unwrap();
+    "b:0.3.0".clone_into(&mut spec.image);
+    let mut old = cluster(with_bucket);
+    old.image.clone_from(&spec.image);
+    let observed = before_roll(&old, &old);
+    let kept = bucket::keep_retention(spec.clone(), &History::read(&spec, &observed), &observed);
+    assert!(!kept.backup_retention.unwrap().is_dynamic);
+}

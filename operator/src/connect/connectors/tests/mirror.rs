@@ -155,6 +155,8 @@ async fn stalls_without_stopping_when_source_is_lost() {
     world.run(150).await;
     assert_eq!(outcome(&world), json!(["SourceUnreachable", "STOPPED", "a"]));
     annotate(&mut world, ACCEPT, "SourceUnreachable").await;
+    assert_eq!(outcome(&world), json!(["Starting", "RUNNING", "a"]), "the topics are unchecked");
+    world.run(20).await;
     assert_eq!(outcome(&world), json!(["Running", "RUNNING", "a"]));
 }
 
@@ -226,8 +228,15 @@ async fn delays_new_topic_selection_until_measured_or_accepted() {
     world.run(150).await;
     assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", "a"]));
     assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
+    world.worker.state().task_config = Some([].into());
     annotate(&mut world, ACCEPT, "SourceUnreachable").await;
     assert_eq!(world.resolved("old_source", "topics"), ".*");
+    let is_gated =
+        |world: &World| gate::is_closed(&world.worker.state().connectors["old_source"].config);
+    assert!(is_gated(&world), "the new topics are unchecked");
+    world.worker.state().task_config = None;
+    world.run(40).await;
+    assert!(!is_gated(&world));
 }
 
 #[tokio::test(start_paused = true)]
