@@ -45,13 +45,15 @@ const COMMANDS: [&str; 4] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 13] = [
+const QUIET: [&str; 15] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
     "type=\"Stalled\"",
     // Only brokers with a bucket have these. The `alerts` stage covers them.
     "barnabas_backup_",
+    "barnabas_bucket_",
+    "barnabas_sweeper_",
     "barnabas_tiered_storage_",
     // Only brokers with a cluster link have these.
     "barnabas_link_",
