@@ -6,6 +6,7 @@
 
 mod v0_2_0;
 mod v0_3_0;
+mod v0_4_0;
 
 use std::path::Path;
 
