@@ -2,6 +2,9 @@
 
 pub mod consumers;
 pub mod flink;
+pub mod producers;
+pub mod readers;
 pub mod recovery;
 pub mod security;
 mod target;
+pub mod upgrade;

@@ -511,9 +511,11 @@ pub fn upgrade_operator() -> Result<Tally> {
 ///
 /// See [`upgrade`].
 pub fn roll_back_operator() -> Result<Tally> {
-    EarlierRelease::build_operator(V0_4_0)?;
     let run = release_upgrade::operator_only::from_0_4_0;
-    upgrade_from(&[], &[Scenario { name: "upgrade-from-0-4-0", isolation: Isolation::ALONE, run }])
+    upgrade_from(
+        &[V0_4_0],
+        &[Scenario { name: "upgrade-from-0-4-0", isolation: Isolation::ALONE, run }],
+    )
 }
 
 fn upgrade_from(releases: &[&str], scenarios: &[Scenario]) -> Result<Tally> {

@@ -2,7 +2,7 @@
 
 pub mod comparison;
 pub mod outage;
-mod requests;
+pub(crate) mod requests;
 mod script;
 pub mod stores;
 pub mod upgrade;

@@ -150,21 +150,34 @@ pub fn flink(sources: &Path, class: &str) -> Result<Command> {
 ///
 /// Fails if Maven cannot fetch the dependencies or javac warns.
 pub fn spring(sources: &Path) -> Result<Command> {
+    java_application(sources, "spring", "Orders")
+}
+
+/// Like [`spring`], for Debezium's schema history in `clients/debezium`.
+///
+/// # Errors
+///
+/// See [`spring`].
+pub fn debezium_history(sources: &Path) -> Result<Command> {
+    java_application(sources, "debezium", "History")
+}
+
+fn java_application(sources: &Path, name: &str, class: &str) -> Result<Command> {
     packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
-    let sources = sources.join("spring");
-    let content = contents(&sources, &["Orders.java", "pom.xml"])?;
-    let dir = cache::get_or_create("spring", &[&content], |dir| {
-        progress::step("build the Spring application", || {
+    let (sources, file) = (sources.join(name), format!("{class}.java"));
+    let content = contents(&sources, &[&file, "pom.xml"])?;
+    let dir = cache::get_or_create(name, &[&content], |dir| {
+        progress::step(&format!("build {name}/{file}"), || {
             fetch(&sources.join("pom.xml"), dir)?;
             let mut javac = Command::new("javac");
             javac.args(["-Xlint:all,-classfile,-path", "-Werror", "-proc:none", "-cp"]);
-            javac.arg(dir.join("*")).arg("-d").arg(dir).arg(sources.join("Orders.java"));
+            javac.arg(dir.join("*")).arg("-d").arg(dir).arg(sources.join(&file));
             process::output(&mut javac).map(drop)
         })
     })?;
     let mut command = Command::new("timeout");
     command.args(["10m", "java", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp"]);
-    command.arg(format!("{0}/*:{0}", dir.display())).arg("Orders");
+    command.arg(format!("{0}/*:{0}", dir.display())).arg(class);
     Ok(command)
 }
 
@@ -275,6 +288,22 @@ pub fn sarama(sources: &Path) -> Result<Command> {
 /// segmentio/kafka-go, in Go.
 pub fn segmentio(sources: &Path) -> Result<Command> {
     go(sources, "segmentio")
+}
+
+/// Builds the kafka-go consumer in `clients/go/read`.
+///
+/// # Errors
+///
+/// Fails if it does not compile, or has a lint.
+pub fn kafka_go_reader(sources: &Path) -> Result<Command> {
+    let sources = sources.join("go/read");
+    let content = contents(&sources, &["main.go", "../go.mod"])?;
+    let dir = cache::get_or_create("go-reader", &[&content], |dir| {
+        let mut build = Command::new("go");
+        process::output(build.current_dir(&sources).args(["build", "-o"]).arg(dir.join("read")))?;
+        lint_go(&sources, "main.go")
+    })?;
+    Ok(Command::new(dir.join("read")))
 }
 
 /// twmb/franz-go, in Go.

@@ -15,6 +15,7 @@ use barnabas_wire::Uuid;
 use tempfile::TempDir;
 
 use crate::error::{Context, Failure, Result};
+use crate::kafka::{self, Connection};
 use crate::system::System;
 use crate::usage;
 use tunnel::Tunnel;
@@ -188,6 +189,49 @@ impl Cluster {
     /// Fails if a process cannot be started.
     pub fn start_all(&mut self) -> Result<()> {
         self.nodes.iter_mut().filter(|node| node.pid().is_none()).try_for_each(Node::start)
+    }
+
+    /// Restarts the brokers with `system`, one at a time, keeping `topics` in sync.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a broker does not stop, start or catch up.
+    pub fn roll(&mut self, system: &System, topics: &[&str]) -> Result<()> {
+        for id in self.brokers() {
+            let node = self.node_mut(id)?;
+            node.terminate()?;
+            node.set_system(system.clone());
+            node.start()?;
+            for topic in topics {
+                self.await_in_sync(topic, START_TIMEOUT)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Connects to the leader of a topic's first partition.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the partition has no reachable leader.
+    pub fn connect_to_leader(&self, topic: &str) -> Result<Connection> {
+        self.connect(self.topic(topic)?.first().context("no partition")?.leader)
+    }
+
+    /// Waits for a complete backup that starts after the call, and returns its generation.
+    ///
+    /// # Errors
+    ///
+    /// Fails if node 0 reports none within `limit`.
+    pub fn await_backup(&self, limit: Duration) -> Result<u64> {
+        let (now_ms, mut generation) = (kafka::now_ms(), None);
+        until("a backup is complete", limit, || {
+            let status = self.node(0)?.status("/backup")?;
+            let last = &status["lastComplete"];
+            generation = last["generation"].as_u64();
+            Ok((last["startedMs"].as_i64() <= Some(now_ms)).then(|| status.to_string()))
+        })?;
+        generation.context("the backup has no generation")
     }
 
     /// Seconds of CPU that the running nodes have used.

@@ -36,27 +36,14 @@ impl EarlierRelease {
     ///
     /// Fails if the commit is missing or the build fails.
     pub fn build(commit: &str) -> Result<Self> {
-        Self::build_programs("release", commit, &PROGRAMS)
-    }
-
-    /// Like [`Self::build`], without the broker.
-    ///
-    /// # Errors
-    ///
-    /// See [`Self::build`].
-    pub fn build_operator(commit: &str) -> Result<Self> {
-        Self::build_programs("release-operator", commit, &["barnabas-operator"])
-    }
-
-    fn build_programs(entry: &str, commit: &str, programs: &[&str]) -> Result<Self> {
-        let dir = cache::get_or_create(entry, &[commit.as_bytes()], |dir| {
+        let dir = cache::get_or_create("release", &[commit.as_bytes()], |dir| {
             let what = format!("build the release {commit:.7} (once, many minutes)");
-            progress::step(&what, || build_commit(commit, programs, dir))
+            progress::step(&what, || build_commit(commit, dir))
         })?;
         Ok(Self { dir })
     }
 
-    /// The release's broker and operator, as far as they were built.
+    /// The release's broker and operator.
     pub fn binaries(&self) -> Binaries {
         let [broker, operator] = PROGRAMS.map(|name| self.dir.join(name));
         Binaries { broker, operator }
@@ -85,7 +72,7 @@ impl EarlierRelease {
     }
 }
 
-fn build_commit(commit: &str, programs: &[&str], dir: &Path) -> Result<()> {
+fn build_commit(commit: &str, dir: &Path) -> Result<()> {
     let (sources, archive) = (dir.join(SOURCES), dir.join("sources.tar"));
     let mut git = Command::new("git");
     git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
@@ -96,8 +83,8 @@ fn build_commit(commit: &str, programs: &[&str], dir: &Path) -> Result<()> {
     files.set_preserve_mtime(false);
     files.unpack(&sources)?;
     fs::remove_file(&archive)?;
-    let built = artifacts::build_source_tree(&sources, programs)?;
-    for name in programs {
+    let built = artifacts::build_source_tree(&sources, &PROGRAMS)?;
+    for name in PROGRAMS {
         fs::copy(built.join(name), dir.join(name)).context(name)?;
     }
     Ok(())

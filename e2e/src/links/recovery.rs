@@ -1,8 +1,8 @@
 //! Disaster recovery between Barnabas clusters: failover, fail-back, a restore and schemas.
 
 use std::path::Path;
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
 use barnabas_testkit::broker::CLUSTER_ID;
 use barnabas_testkit::cluster::until;
@@ -13,7 +13,7 @@ use barnabas_wire::ErrorCode;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::target::{POLL_INTERVAL, TIMEOUT, Target};
+use super::target::{POLL_INTERVAL, TIMEOUT, Target, bucket};
 
 const RESTORED_CLUSTER_ID: &str = "bGluay1mcm9tLWJhY2t1cA";
 /// Each topic has one partition, and a link of the same name.
@@ -71,7 +71,7 @@ fn fail_over(old: &Target, new: &Target) -> Result<()> {
         old.cluster.create_topic(topic, 1, &[])?;
         write(old, topic, "copied", 0)?;
     }
-    new.create(ORDERS, &address(old), &["--topic", ORDERS])?;
+    new.create(ORDERS, &old.address(), &["--topic", ORDERS])?;
     new.await_end(ORDERS, 0, 1)?;
     new.link(&["update", ORDERS, "--topic", "refunds"])?;
     new.await_end("refunds", 0, 1)?;
@@ -93,7 +93,7 @@ fn fail_over(old: &Target, new: &Target) -> Result<()> {
 fn fail_back(old: &Target, new: &Target) -> Result<()> {
     write(new, ORDERS, "unread", 2)?;
     new.connect()?.commit(GROUP, ORDERS, 0, 2)?;
-    old.create(ORDERS, &address(new), &["--topic", ORDERS, "--group", GROUP])?;
+    old.create(ORDERS, &new.address(), &["--topic", ORDERS, "--group", GROUP])?;
     old.await_problem(ORDERS, "TopicConflict")?;
     expect_values(old, ORDERS, 1, &["late", "late"])?;
 
@@ -110,16 +110,9 @@ fn fail_back(old: &Target, new: &Target) -> Result<()> {
 fn back_up_open_transaction(old: &Target, new: &Target) -> Result<()> {
     old.cluster.create_topic(PAYMENTS, 1, &[])?;
     old.connect()?.produce_uncommitted("open", PAYMENTS, b"undecided")?;
-    new.create(PAYMENTS, &address(old), &["--topic", PAYMENTS])?;
+    new.create(PAYMENTS, &old.address(), &["--topic", PAYMENTS])?;
     new.await_end(PAYMENTS, 0, 1)?;
-    let copied_ms = kafka::now_ms();
-    until("the copy is backed up", TIMEOUT, || {
-        thread::sleep(POLL_INTERVAL);
-        let status = new.cluster.node(0)?.status("/backup")?;
-        let is_older = status["lastComplete"]["startedMs"].as_i64() <= Some(copied_ms);
-        Ok(is_older.then(|| status.to_string()))
-    })
-    .map(drop)
+    new.cluster.await_backup(TIMEOUT).map(drop)
 }
 
 fn fail_over_restored(restored: &Target) -> Result<()> {
@@ -139,7 +132,7 @@ fn fail_over_restored(restored: &Target) -> Result<()> {
 /// Starts while the link of [`PAYMENTS`] is copying.
 fn move_schemas(old: &Target, new: &Target, [old_port, new_port]: [u16; 2]) -> Result<()> {
     let first = register(old_port, "string")?;
-    new.create(SCHEMAS_LINK, &address(old), &["--topic", registry::TOPIC])?;
+    new.create(SCHEMAS_LINK, &old.address(), &["--topic", registry::TOPIC])?;
     until("the schema is copied with its id", TIMEOUT, || {
         let schema = RegistryConnection::open(new_port)?.schema(first)?;
         Ok((schema != "\"string\"").then_some(schema))
@@ -164,16 +157,6 @@ fn move_schemas(old: &Target, new: &Target, [old_port, new_port]: [u16; 2]) -> R
 /// Registers a primitive Avro type under its own name, and returns the id.
 fn register(port: u16, name: &str) -> Result<u32> {
     RegistryConnection::open(port)?.register(name, "AVRO", &format!("\"{name}\""))
-}
-
-fn bucket(parent: &TempDir, name: &str) -> Result<String> {
-    let path = parent.path().join(name);
-    fs::create_dir(&path)?;
-    Ok(format!("file://{}", path.display()))
-}
-
-fn address(side: &Target) -> String {
-    side.cluster.bootstrap().join(",")
 }
 
 fn write(side: &Target, topic: &str, value: &str, expected_offset: i64) -> Result<()> {

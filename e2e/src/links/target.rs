@@ -2,24 +2,26 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
+use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
 use barnabas_testkit::error::{Failure, Result};
-use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, process};
 use serde_json::Value;
+use tempfile::TempDir;
 
 use crate::frameworks::{SETTINGS, SINGLE_BROKER_SETTINGS};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 /// A link rejects a source with its own cluster ID, and sources have the fixtures' default.
-const CLUSTER_ID: &str = "bGluay10YXJnZXQtdGVzdA";
+pub(super) const TARGET_ID: &str = "bGluay10YXJnZXQtdGVzdA";
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// One Barnabas broker, and the CLI.
+/// A Barnabas cluster, and the CLI.
 pub(super) struct Target {
     pub cluster: Cluster,
     cli: PathBuf,
@@ -27,7 +29,7 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn start(cli: &Path, broker: &Path, configs: &[(&str, &str)]) -> Result<Self> {
-        Self::start_as(cli, broker, CLUSTER_ID, configs)
+        Self::start_as(cli, broker, TARGET_ID, configs)
     }
 
     pub(super) fn start_as(
@@ -36,11 +38,21 @@ impl Target {
         cluster_id: &'static str,
         configs: &[(&str, &str)],
     ) -> Result<Self> {
+        Self::start_nodes(cli, broker, cluster_id, 1, &[SINGLE_BROKER_SETTINGS, configs].concat())
+    }
+
+    pub(super) fn start_nodes(
+        cli: &Path,
+        broker: &Path,
+        cluster_id: &'static str,
+        brokers: usize,
+        configs: &[(&str, &str)],
+    ) -> Result<Self> {
         let system = System::Barnabas(broker.to_owned());
-        let properties = [SETTINGS, SINGLE_BROKER_SETTINGS, configs].concat();
+        let properties = [SETTINGS, configs].concat();
         let options = ClusterOptions {
             system: &system,
-            brokers: 1,
+            brokers,
             controllers: Controllers::Combined,
             properties: &properties,
         };
@@ -48,20 +60,48 @@ impl Target {
             node.set_cluster_id(cluster_id);
             Ok(())
         })?;
-        cluster.await_brokers(1, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
+        cluster.await_brokers(brokers, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
         Ok(Self { cluster, cli: cli.to_owned() })
+    }
+
+    pub(super) fn address(&self) -> String {
+        self.cluster.bootstrap().join(",")
+    }
+
+    /// Runs the CLI with the words of `line`.
+    pub(super) fn cli(&self, line: &str) -> Result<String> {
+        process::output(self.command().args(line.split(' ')))
+    }
+
+    /// The values that a `read_committed` consumer gets.
+    pub(super) fn values(&self, topic: &str) -> Result<Vec<String>> {
+        Ok(self.cli(&format!("consume {topic} --exit"))?.lines().map(str::to_owned).collect())
     }
 
     /// Runs `barnabas link`.
     pub(super) fn link(&self, arguments: &[&str]) -> Result<String> {
-        process::output(self.command().args(arguments))
+        process::output(self.command().arg("link").args(arguments))
     }
 
     /// Runs `barnabas link`, checks its exit code, and returns its JSON output.
     pub(super) fn report(&self, arguments: &[&str], code: i32) -> Result<Value> {
-        let output = self.command().args(arguments).args(["--output", "json"]).output()?;
+        let output =
+            self.command().arg("link").args(arguments).args(["--output", "json"]).output()?;
         ensure!(output.status.code() == Some(code), "link {arguments:?}: {output:?}");
         Ok(serde_json::from_slice(&output.stdout)?)
+    }
+
+    /// Sends the first batch of an idempotent producer to partition 0, and returns its offset.
+    pub(super) fn write_as(&self, topic: &str, id: i64, epoch: i16, value: &str) -> Result<i64> {
+        let producer = ProducerFields { id, epoch, base_sequence: 0 };
+        let mut batch = BatchBuilder::new(BatchOptions { producer, ..BatchOptions::default() });
+        batch.append(kafka::now_ms(), None, Some(value.as_bytes()));
+        let (batch, mut offset) = (batch.build().to_bytes(), -1);
+        until(&format!("{topic} accepts {value:?}"), TIMEOUT, || {
+            offset = self.cluster.connect_to_leader(topic)?.produce(topic, 0, batch.clone())?;
+            Ok(None)
+        })?;
+        Ok(offset)
     }
 
     pub(super) fn connect(&self) -> Result<Connection> {
@@ -90,9 +130,8 @@ impl Target {
 
     /// Waits until the copy of a partition ends at `offset`.
     pub(super) fn await_end(&self, topic: &str, partition: i32, offset: i64) -> Result<()> {
-        let mut connection = self.connect()?;
         until(&format!("{topic}-{partition} is copied up to {offset}"), TIMEOUT, || {
-            let end = connection.end_offset(topic, partition)?;
+            let end = self.cluster.query(|it| it.end_offset(topic, partition))?;
             Ok((end != offset).then(|| format!("it ends at {end}")))
         })
         .map(drop)
@@ -106,7 +145,14 @@ impl Target {
 
     fn command(&self) -> Command {
         let mut command = Command::new(&self.cli);
-        command.args(["--bootstrap", &self.cluster.bootstrap().join(","), "link"]);
+        command.args(["--bootstrap", &self.address()]);
         command
     }
+}
+
+/// Creates a bucket in a directory, and returns its URL.
+pub(super) fn bucket(parent: &TempDir, name: &str) -> Result<String> {
+    let path = parent.path().join(name);
+    fs::create_dir(&path)?;
+    Ok(format!("file://{}", path.display()))
 }

@@ -21,7 +21,7 @@ use barnabas_wire::api::list_offsets::{
 };
 
 pub(super) const EARLIEST: i64 = -2;
-pub(super) const EARLIEST_LOCAL: i64 = -4;
+pub(crate) const EARLIEST_LOCAL: i64 = -4;
 pub(super) const LATEST_TIERED: i64 = -5;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 /// Three records of this size fill a segment of [`TIERED`].
@@ -30,7 +30,7 @@ pub(super) const RECORD_BYTES: usize = 300_000;
 pub(super) const TIERED: &str =
     "remote.storage.enable=true segment.bytes=1048576 local.retention.bytes=1";
 /// Broker settings that make uploads and deletions prompt.
-pub(super) const INTERVALS: [(&str, &str); 3] = [
+pub(crate) const INTERVALS: [(&str, &str); 3] = [
     ("remote.log.manager.task.interval.ms", "200"),
     ("log.retention.check.interval.ms", "200"),
     ("log.initial.task.delay.ms", "200"),
@@ -85,7 +85,7 @@ pub(super) fn delete_records(
     result.map(|it| (it.error_code, it.low_watermark)).context("no partition")
 }
 
-pub(super) fn list_offset(
+pub(crate) fn list_offset(
     broker: &mut Connection,
     topic: &str,
     timestamp: i64,

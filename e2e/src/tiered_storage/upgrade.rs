@@ -12,7 +12,7 @@ use barnabas_testkit::earlier_release::{EarlierRelease, V0_3_0};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::process::{self, ChildGuard};
 use barnabas_testkit::system::System;
-use barnabas_testkit::{clients, ensure, kafka};
+use barnabas_testkit::{clients, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -108,16 +108,7 @@ impl Upgrade<'_> {
     }
 
     fn roll(&mut self, system: &System) -> Result<()> {
-        for id in self.cluster.brokers() {
-            let node = self.cluster.node_mut(id)?;
-            node.terminate()?;
-            node.set_system(system.clone());
-            node.start()?;
-            for topic in ["tiered", "local", OFFSETS_TOPIC] {
-                self.cluster.await_in_sync(topic, TIMEOUT)?;
-            }
-        }
-        Ok(())
+        self.cluster.roll(system, &["tiered", "local", OFFSETS_TOPIC])
     }
 
     /// Adds a group and records. Waits for commits, uploads, a backup and a sweep, and returns the
@@ -136,12 +127,15 @@ impl Upgrade<'_> {
             self.await_commits(topic, end)?;
         }
         poll("a new segment is only in the bucket", || {
-            let found =
-                requests::list_offset(&mut self.leader("tiered")?, "tiered", EARLIEST_LOCAL)?;
+            let found = requests::list_offset(
+                &mut self.cluster.connect_to_leader("tiered")?,
+                "tiered",
+                EARLIEST_LOCAL,
+            )?;
             ensure!(found.offset > start, "{found:?}");
             Ok(())
         })?;
-        let generation = self.await_backup()?;
+        let generation = self.cluster.await_backup(TIMEOUT)?;
         self.steps.push(Step { generation, end });
         self.await_sweep(generation)?;
         for member in &mut self.members {
@@ -152,22 +146,12 @@ impl Upgrade<'_> {
 
     fn await_commits(&self, topic: &str, end: i64) -> Result<()> {
         poll(&format!("all groups have committed offset {end} of {topic}"), || {
-            let mut coordinator = self.leader(OFFSETS_TOPIC)?;
+            let mut coordinator = self.cluster.connect_to_leader(OFFSETS_TOPIC)?;
             for name in (0..self.members.len()).map(group) {
                 let offset = coordinator.committed(&name, topic, 0)?;
                 ensure!(offset == end, "{name} is at {offset}");
             }
             Ok(())
-        })
-    }
-
-    /// Returns a complete generation that started after the call.
-    fn await_backup(&self) -> Result<u64> {
-        let now_ms = kafka::now_ms();
-        poll("a backup is complete", || {
-            let status = self.cluster.node(0)?.status("/backup")?;
-            ensure!(status["lastComplete"]["startedMs"].as_i64() > Some(now_ms), "{status}");
-            status["lastComplete"]["generation"].as_u64().context(&status)
         })
     }
 
@@ -272,10 +256,6 @@ impl Upgrade<'_> {
             }
         }
         Ok(())
-    }
-
-    fn leader(&self, topic: &str) -> Result<kafka::Connection> {
-        self.cluster.connect(self.cluster.topic(topic)?.first().context("no partition")?.leader)
     }
 
     fn command(&self, cluster: &Cluster, line: &str) -> Command {

@@ -114,6 +114,8 @@ pub(super) const SHARDS: &[Shard] = &[
         phases: &[Phase::alone(&[
             "link-security",
             "link-recovery",
+            "link-readers",
+            "link-producers",
             "link-kafka-2",
             "link-kafka-3",
             "link-flink",
@@ -138,6 +140,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "operator-upgrade",
             "operator-rollback",
             "bucket-upgrade",
+            "link-upgrade",
         ])],
     },
     Shard { name: "kind", phases: &[Phase::alone(&["kind", "drop-in"])] },

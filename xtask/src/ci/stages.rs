@@ -108,12 +108,17 @@ pub(super) const ALL: &[Stage] = &[
     stage("bucket-upgrade", "Upgrade and rollback with backups", || {
         with_cli(tiered_storage::upgrade::run)
     }),
+    stage("link-upgrade", "Upgrade and rollback with links", || with_cli(links::upgrade::run)),
     stage("standalone", "The three-node guide in network namespaces", || with_cli(standalone::run)),
     stage("migration", "Migration from and to Apache Kafka", migration),
     stage("link-security", "Cluster links with TLS and authentication", || {
         links::security::run(&artifacts::cli()?, &artifacts::broker()?)
     }),
     stage("link-recovery", "Link failover and fail-back", || with_cli(links::recovery::run)),
+    stage("link-readers", "kafka-go, kafka-python and Debezium read a promoted topic", || {
+        with_cli(links::readers::run)
+    }),
+    stage("link-producers", "Producers with the source's ids", || with_cli(links::producers::run)),
     stage("link-kafka-2", "Consumers move from Kafka 2.8", || {
         with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-2"))
     }),

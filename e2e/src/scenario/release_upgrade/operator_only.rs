@@ -26,7 +26,7 @@ use crate::scenario::operator;
 const TAG: &str = "0.4.0-released";
 
 pub(in crate::scenario) fn from_0_4_0(fixture: &Fixture<'_>) -> Result<()> {
-    let release = EarlierRelease::build_operator(V0_4_0)?;
+    let release = EarlierRelease::build(V0_4_0)?;
     let install_earlier = || {
         let values = [&format!("image.tag={TAG}"), NO_DNS_WAIT];
         deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)
