@@ -5,12 +5,10 @@
 
 use crate::feature::MetadataVersion;
 use crate::image::{ConfigResource, ConfigResourceType, Image};
+use crate::link_state::EXTENSIONS_LINKS_V2;
 use crate::record::MetadataRecord;
 use crate::reserved::{self, EXTENSIONS_FEATURE, FORMAT_FEATURE, LEVELS_RESOURCE, NodeSoftware};
 
-/// The level of [`EXTENSIONS_FEATURE`] for the parts of links that Barnabas 0.4.0 would misread or
-/// drop: seals without a record, the gaps of a first copy, and the expiry of synced offsets.
-pub const EXTENSIONS_LINKS_V2: i16 = 2;
 /// The highest level of [`EXTENSIONS_FEATURE`]. Level 1 enables tenants and cluster links.
 pub const EXTENSIONS_LATEST: i16 = EXTENSIONS_LINKS_V2;
 /// The name, lowest level and highest level of each feature that only Barnabas has.

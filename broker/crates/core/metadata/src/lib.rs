@@ -18,10 +18,9 @@ pub mod tenant;
 mod tenant_topics;
 pub mod usage;
 
-pub use format::{
-    EXTENSIONS_LATEST, EXTENSIONS_LINKS_V2, FormatVersion, OWN_FEATURES, extensions_record,
-};
+pub use format::{EXTENSIONS_LATEST, FormatVersion, OWN_FEATURES, extensions_record};
 pub use image::Image;
+pub use link_state::EXTENSIONS_LINKS_V2;
 pub use live::LiveConfig;
 pub use record::MetadataRecord;
 pub use reserved::{EXTENSIONS_FEATURE, NodeSoftware};
