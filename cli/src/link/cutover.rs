@@ -77,7 +77,12 @@ pub(super) async fn promote(cluster: &Cluster, promote: &Promote) -> Result<Repo
     let outcome = if promote.cancel {
         cancel(&mut session, DesiredState::Mirroring).await?;
         let link = &session.status.link;
-        if has_cut_over(link) { Err(wrong_state(link)) } else { Ok(()) }
+        if has_cut_over(link) {
+            Err(wrong_state(link))
+        } else {
+            print_note("no promotion is pending any more, and the topics stay read-only");
+            Ok(())
+        }
     } else if promote.no_wait {
         start(&mut session).await
     } else {
@@ -98,6 +103,12 @@ pub(super) async fn promote(cluster: &Cluster, promote: &Promote) -> Result<Repo
 
 pub(super) async fn fail_over(cluster: &Cluster, failover: &Failover) -> Result<Report> {
     let mut session = Session::open(cluster, &failover.name).await?;
+    if session.status.link.state() == LinkState::Paused {
+        print_note(
+            "the link is paused, so records that the source has received since are neither copied \
+             nor counted. If the source is reachable, resume and promote the link instead",
+        );
+    }
     let (mut outcome, mut uncounted) = (Ok(()), None);
     if !failover.dry_run {
         if !failover.yes {

@@ -117,7 +117,11 @@ pub(super) fn is_incomplete(partition: &PartitionStatus) -> bool {
 pub(super) fn possible_loss(status: &LinkStatus) -> String {
     let gaps = status.topics.iter().flat_map(|it| &it.partitions).map(behind);
     let last_seen = gaps.reduce(|sum, gap| Some(sum?.saturating_add(gap?))).flatten();
-    let known = status.missing_records.or(status.lag_records).or(last_seen.filter(|it| *it > 0));
+    // A zero is outdated unless the source confirms it.
+    let is_current = status.is_observed && status.late_records == 0;
+    let known = status.missing_records.filter(|it| *it > 0 || is_current);
+    let known = known.or(status.lag_records.filter(|_| status.missing_records.is_none()));
+    let known = known.or(last_seen.filter(|it| *it > 0));
     let known = known.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
     let has_first_copy = status.warnings.iter().any(|it| it.reason == LinkWarning::FIRST_COPY);
     let older =
@@ -220,6 +224,15 @@ mod tests {
             let topic = TopicStatus { partitions: vec![seen; 2], ..Default::default() };
             let text = possible_loss(&LinkStatus { topics: vec![topic], ..Default::default() });
             assert!(text.contains(expected), "{text}");
+        }
+        for (is_observed, late_records, expected) in
+            [(false, 0, "unknown."), (true, 5, "unknown."), (true, 0, "0.")]
+        {
+            let missing_records = Some(0);
+            let status =
+                LinkStatus { missing_records, is_observed, late_records, ..Default::default() };
+            let text = possible_loss(&status);
+            assert!(text.contains(&format!("missing: {expected}")), "{text}");
         }
     }
 }
