@@ -110,6 +110,11 @@ fn record_previous(
         }
         ResourceKind::Broker => ("config alter broker", "broker"),
     };
+    if may_expire_backups(change, before) {
+        let warning = "the next backup deletes what a shorter retention does not keep, and an \
+                       undo does not bring it back";
+        changes.note(warning.to_owned());
+    }
     let mut options = Vec::new();
     for name in change.set.iter().map(|(name, _)| name).chain(&change.unset) {
         let own = before.iter().find(|it| it.name == *name && source(it) == own_source);
@@ -130,6 +135,20 @@ fn record_previous(
         let undo = Undo::new(command).argument(&resource.name);
         changes.undo(options.into_iter().fold(undo, |undo, (name, it)| undo.option(name, it)));
     }
+}
+
+/// Whether `change` touches the retention of backups, and is not known to extend it.
+fn may_expire_backups(change: &ConfigChange, before: &[DescribeConfigsResourceResult]) -> bool {
+    let is_retention = |name: &str| {
+        name.starts_with("barnabas.backup.")
+            && (name.ends_with(".generations") || name.ends_with(".retention.ms"))
+    };
+    let extends = |name: &str, value: &str| {
+        let old = before.iter().find(|it| it.name == name)?.value.as_deref()?;
+        Some(value.parse::<i64>().ok()? >= old.parse().ok()?)
+    };
+    change.unset.iter().any(|name| is_retention(name))
+        || change.set.iter().any(|(name, it)| is_retention(name) && extends(name, it) != Some(true))
 }
 
 /// Below `share.version` 2, brokers accept a dead-letter topic but discard the records.
@@ -174,6 +193,21 @@ fn source(config: &DescribeConfigsResourceResult) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn warns_unless_backup_retention_is_known_to_grow() {
+        const NAME: &str = "barnabas.backup.weekly.generations";
+        let (name, value) = (NAME.to_owned(), Some("4".to_owned()));
+        let before = [DescribeConfigsResourceResult { name, value, ..Default::default() }];
+        let set = |name: &str, value: &str| ConfigChange {
+            set: vec![(name.to_owned(), value.to_owned())],
+            unset: Vec::new(),
+        };
+        assert!(may_expire_backups(&set(NAME, "2"), &before));
+        assert!(may_expire_backups(&set(NAME, "9"), &[]));
+        assert!(!may_expire_backups(&set(NAME, "9"), &before));
+        assert!(!may_expire_backups(&set("barnabas.backup.interval.ms", "1"), &before));
+    }
 
     #[test]
     fn undo_restores_overrides_but_not_inherited_values_or_secrets() {
