@@ -248,7 +248,8 @@ impl Catalog {
         let is_kept = |topic: &DeletedTopic| self.find(Some(topic.generation)).is_some();
         let describe = |topic: &DeletedTopic| {
             let expiry = if is_kept(topic) { "" } else { ", expired" };
-            format!("{} (last in generation {}{expiry})", topic.name, topic.generation)
+            let DeletedTopic { name, id, generation, .. } = topic;
+            format!("{name} (last in generation {generation}{expiry}, id {id})")
         };
         deleted().next()?;
         let step = "to get them back, repeat the restore with barnabas.restore.deleted.topics";

@@ -24,7 +24,7 @@ pub enum ReadError {
     #[error("no cluster has used this bucket prefix: check the URL")]
     NoCluster,
     /// The catalog has no complete generation.
-    #[error("the bucket has no complete backup: check the URL and that backups were enabled")]
+    #[error("the bucket has no complete backup: check the URL, or wait for the first backup")]
     NoBackup,
     /// The catalog does not have this generation.
     #[error("backup generation {0} does not exist or has expired: see `barnabas backup list`")]

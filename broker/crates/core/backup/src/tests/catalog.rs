@@ -74,11 +74,12 @@ fn warns_of_topics_deleted_before_restored_generation() {
     assert_eq!(catalog.deleted_topics_warning(1), None);
     let expired = catalog.deleted_topics_warning(2).unwrap();
     assert!(
-        expired.contains("deleted.topics: orders (last in generation 1, expired)"),
+        expired.contains("deleted.topics: orders (last in generation 1, expired, id "),
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
-    assert!(kept.contains("deleted.topics: orders (last in generation 2), orders"), "{kept}");
+    let first = format!("topics: orders (last in generation 2, id {}), orders", deleted(2).id);
+    assert!(kept.contains(&first), "{kept}");
     assert!(kept.contains("and 2 more"), "{kept}");
 }
 
