@@ -13,13 +13,15 @@ use super::output::{parse_test_line, run_and_tally};
 /// Programs that the tests must not need.
 const HIDDEN: [&str; 4] = ["java", "javac", "mvn", "go"];
 /// Runs a test binary as `nobody`. It may read any file: the checkout may be in root's home.
-const AS_NOBODY: [&str; 6] = [
+const AS_NOBODY: [&str; 7] = [
     "setpriv",
     "--reuid=65534",
     "--regid=65534",
     "--clear-groups",
     "--inh-caps=+dac_read_search",
     "--ambient-caps=+dac_read_search",
+    // Otherwise access(2), which git and make use, ignores the capability.
+    "--securebits=+no_setuid_fixup",
 ];
 
 pub(super) fn run(mut cargo: Command) -> Result<Tally> {
@@ -43,4 +45,24 @@ fn runner(shims: &Path, is_root: bool) -> Result<String> {
     words.extend(git);
     // A JSON array of strings is also a TOML array.
     Ok(format!("target.'cfg(unix)'.runner={}", serde_json::to_string(&words)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_testkit::process;
+
+    use super::*;
+
+    #[test]
+    fn tests_can_read_but_not_write_a_private_checkout() -> Result<()> {
+        let (shims, checkout) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        fs::set_permissions(checkout.path(), Permissions::from_mode(0o500))?;
+        let setting = runner(shims.path(), rustix::process::geteuid().is_root())?;
+        let words: Vec<String> = serde_json::from_str(setting.split_once('=').unwrap().1)?;
+        let mut find = Command::new(&words[0]);
+        find.args(&words[1..]).arg("find").arg(checkout.path());
+        let found = process::output(find.args(["-readable", "!", "-writable"]))?;
+        assert_eq!(Path::new(found.trim()), checkout.path());
+        Ok(())
+    }
 }
