@@ -248,6 +248,10 @@ impl Observer {
                     log_start: replica.log.start_offset(),
                 };
                 findings.extend(self.leaders.leads(replica.key, epoch.0, id, now));
+                // The responses of a leader's own controller do not cross the network.
+                let (partition_epoch, isr) = replica.inspect(|it| (it.partition_epoch(), it.isr()));
+                let isr = isr.iter().map(|member| member.0).collect();
+                self.changes.committed(replica.key, partition_epoch.0, isr);
                 if replica.settings().syncs_every_append() && !replica.is_offline() {
                     let (key, synced) = (replica.key, replica.log.recovery_point());
                     findings.extend(self.syncs.leads(key, epoch.0, now.high_watermark, synced));
@@ -285,7 +289,8 @@ impl Observer {
             let in_sync = partition.is_some_and(|partition| {
                 // An eligible leader replica is elected as if it had all committed records.
                 let is_online = partition.is_online(id, &self.newest.cluster);
-                partition.isr.contains(&id) || partition.elr.contains(&id) && is_online
+                (partition.isr.contains(&id) || partition.elr.contains(&id) && is_online)
+                    && !self.changes.has_left(replica.key, partition, id)
             });
             if in_sync && !replica.is_offline() {
                 findings.extend(self.committed.in_sync(replica.key, view_of(id, &replica)));

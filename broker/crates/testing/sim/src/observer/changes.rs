@@ -17,6 +17,8 @@ pub(super) struct IsrChecker {
     accepted: BTreeMap<PartitionKey, BTreeMap<i32, Vec<BrokerState>>>,
     /// The newest metadata.
     partitions: BTreeMap<PartitionKey, PartitionImage>,
+    /// The newest partition epoch and ISR that the controller has given a leader.
+    responses: BTreeMap<PartitionKey, (i32, Vec<i32>)>,
 }
 
 impl IsrChecker {
@@ -27,6 +29,7 @@ impl IsrChecker {
         requested: RequestPartitionData,
         applied: &ResponsePartitionData,
     ) -> Option<Finding> {
+        self.committed(partition, applied.partition_epoch, applied.isr.clone());
         let next = requested.partition_epoch + 1;
         if applied.partition_epoch > next {
             let (from, to) = (requested.partition_epoch, applied.partition_epoch);
@@ -38,6 +41,27 @@ impl IsrChecker {
             accepted.insert(next, requested.new_isr_with_epochs);
         }
         None
+    }
+
+    /// Records an ISR that the controller committed. The leader acts on the response, which can
+    /// arrive before any node has published the change.
+    pub(super) fn committed(&mut self, partition: PartitionKey, epoch: i32, isr: Vec<i32>) {
+        if self.responses.get(&partition).is_none_or(|(known, _)| *known < epoch) {
+            self.responses.insert(partition, (epoch, isr));
+        }
+    }
+
+    /// Whether a change after `published` left `broker` out of the ISR.
+    pub(super) fn has_left(
+        &self,
+        partition: PartitionKey,
+        published: &PartitionImage,
+        broker: i32,
+    ) -> bool {
+        let response = self.responses.get(&partition);
+        response.is_some_and(|(epoch, isr)| {
+            *epoch > published.partition_epoch && !isr.contains(&broker)
+        })
     }
 
     /// Checks the newest metadata of a partition.

@@ -252,6 +252,19 @@ mod isr_checks {
     }
 
     #[test]
+    fn replica_leaves_isr_before_the_change_is_published() {
+        let mut changes = IsrChecker::default();
+        let shrunk = ResponsePartitionData { isr: vec![1, 3], ..response(6) };
+        assert_eq!(changes.altered(PARTITION, request(5, 13), &shrunk), None);
+        // A former leader's state.
+        changes.committed(PARTITION, 4, vec![2]);
+        let published = |epoch| partition(1, &[1, 2, 3], epoch);
+        assert!(changes.has_left(PARTITION, &published(5), 2));
+        assert!(!changes.has_left(PARTITION, &published(5), 3));
+        assert!(!changes.has_left(PARTITION, &published(6), 2));
+    }
+
+    #[test]
     fn ignores_superseded_change() {
         let mut changes = IsrChecker::default();
         assert_eq!(changes.altered(PARTITION, request(5, 9), &response(6)), None);
