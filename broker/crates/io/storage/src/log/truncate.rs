@@ -88,7 +88,7 @@ impl Log {
         LogError::from_walk(self.dir(), error)
     }
 
-    /// Removes everything; the next record gets `offset`.
+    /// Removes everything; the next record gets `offset`. Durable on return.
     ///
     /// # Errors
     ///
@@ -98,8 +98,8 @@ impl Log {
         Ok(())
     }
 
-    /// Like [`Log::truncate_fully_and_start_at`] for an offset above the log end, but atomic and
-    /// durable. The caller excludes appends.
+    /// Like [`Log::truncate_fully_and_start_at`] for an offset above the log end, but atomic. The
+    /// caller excludes appends.
     ///
     /// # Errors
     ///
@@ -184,6 +184,8 @@ impl Log {
         writer.snapshots_taken += 1;
         writer.snapshot_written = 0;
         let segment = Segment::create(self.partition_dir(), offset, now_ms)?;
+        // The file's name is the only record of the offset, which no flush would sync.
+        self.partition_dir().sync()?;
         *self.view.lock().unpoisoned() =
             View { segments: Arc::new(vec![Arc::new(segment)]), start: offset, end: offset };
         *self.producers.lock().unpoisoned() = Producers::starting_at(offset);

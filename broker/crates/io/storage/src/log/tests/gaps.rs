@@ -104,6 +104,17 @@ fn keeps_unsplit_segment_of_earlier_release() {
 }
 
 #[test]
+fn restarted_log_keeps_its_offset_after_power_loss() {
+    for seed in 0..16 {
+        let disk = SimDisk::new(0);
+        let log = recover(&disk, 0);
+        log.truncate_fully_and_start_at(FAR, 1_000).unwrap();
+        let log = recover(&disk.restart(CrashKind::Power, seed), 0);
+        assert_eq!((log.start_offset(), log.end_offset()), (FAR, FAR), "seed {seed}");
+    }
+}
+
+#[test]
 fn skipped_log_is_durable_and_blank_until_it_had_records() {
     let disk = SimDisk::new(0);
     let log = recover(&disk, 0);
