@@ -1,5 +1,6 @@
 //! `barnabas config`.
 
+use barnabas_backup::Retention;
 use barnabas_crds::cluster::SHARE_VERSION;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use clap::{Args, Subcommand};
@@ -89,6 +90,11 @@ pub(crate) async fn alter(
 ) -> Result<()> {
     let before = cluster.configs(resource).await;
     retry(|| cluster.change_configs(resource, change, dry_run)).await?;
+    if may_expire_backups(change, before.as_deref().unwrap_or_default()) {
+        let warning = "the next backup deletes what a shorter retention does not keep, and an \
+                       undo does not bring it back";
+        changes.note(warning.to_owned());
+    }
     match before {
         Ok(before) => record_previous(resource, change, &before, changes),
         Err(error) => changes.note(format!("the previous values are unknown: {error}")),
@@ -110,11 +116,6 @@ fn record_previous(
         }
         ResourceKind::Broker => ("config alter broker", "broker"),
     };
-    if may_expire_backups(change, before) {
-        let warning = "the next backup deletes what a shorter retention does not keep, and an \
-                       undo does not bring it back";
-        changes.note(warning.to_owned());
-    }
     let mut options = Vec::new();
     for name in change.set.iter().map(|(name, _)| name).chain(&change.unset) {
         let own = before.iter().find(|it| it.name == *name && source(it) == own_source);
@@ -139,10 +140,7 @@ fn record_previous(
 
 /// Whether `change` touches the retention of backups, and is not known to extend it.
 fn may_expire_backups(change: &ConfigChange, before: &[DescribeConfigsResourceResult]) -> bool {
-    let is_retention = |name: &str| {
-        name.starts_with("barnabas.backup.")
-            && (name.ends_with(".generations") || name.ends_with(".retention.ms"))
-    };
+    let is_retention = |name: &str| Retention::CONFIGS.contains(&name);
     let extends = |name: &str, value: &str| {
         let old = before.iter().find(|it| it.name == name)?.value.as_deref()?;
         Some(value.parse::<i64>().ok()? >= old.parse().ok()?)

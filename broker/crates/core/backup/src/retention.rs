@@ -26,6 +26,14 @@ impl Retention {
     pub const MAX: Self =
         Self { generations: 1000, daily: 366, weekly: 520, deleted_topic_ms: i64::MAX };
 
+    /// The broker configs that set the fields, in the same order.
+    pub const CONFIGS: [&str; 4] = [
+        "barnabas.backup.generations",
+        "barnabas.backup.daily.generations",
+        "barnabas.backup.weekly.generations",
+        "barnabas.backup.deleted.topic.retention.ms",
+    ];
+
     /// The retention that a broker's static configs set.
     pub fn of_file(file: &BTreeMap<String, String>) -> Self {
         let none = BTreeMap::new();
@@ -46,13 +54,13 @@ impl Retention {
     }
 
     fn overridden(self, config: impl Fn(&str) -> Option<i64>) -> Self {
-        let count = |name: &str| usize::try_from(config(name)?).ok();
+        let [generations, daily, weekly, deleted_topic_ms] = Self::CONFIGS.map(config);
+        let count = |value: Option<i64>| usize::try_from(value?).ok();
         Self {
-            generations: count("barnabas.backup.generations").unwrap_or(self.generations),
-            daily: count("barnabas.backup.daily.generations").unwrap_or(self.daily),
-            weekly: count("barnabas.backup.weekly.generations").unwrap_or(self.weekly),
-            deleted_topic_ms: config("barnabas.backup.deleted.topic.retention.ms")
-                .unwrap_or(self.deleted_topic_ms),
+            generations: count(generations).unwrap_or(self.generations),
+            daily: count(daily).unwrap_or(self.daily),
+            weekly: count(weekly).unwrap_or(self.weekly),
+            deleted_topic_ms: deleted_topic_ms.unwrap_or(self.deleted_topic_ms),
         }
     }
 
