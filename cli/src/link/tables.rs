@@ -119,8 +119,10 @@ pub(super) fn possible_loss(status: &LinkStatus) -> String {
     let last_seen = gaps.reduce(|sum, gap| Some(sum?.saturating_add(gap?))).flatten();
     // A zero is outdated unless the source confirms it.
     let is_current = status.is_observed && status.late_records == 0;
-    let known = status.missing_records.filter(|it| *it > 0 || is_current);
-    let known = known.or(status.lag_records.filter(|_| status.missing_records.is_none()));
+    let known = match status.missing_records {
+        Some(count) => (count > 0 || is_current).then_some(count),
+        None => status.lag_records,
+    };
     let known = known.or(last_seen.filter(|it| *it > 0));
     let known = known.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
     let has_first_copy = status.warnings.iter().any(|it| it.reason == LinkWarning::FIRST_COPY);
