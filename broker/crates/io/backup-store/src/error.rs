@@ -24,7 +24,10 @@ pub enum ReadError {
     #[error("no cluster has used this bucket prefix: check the URL")]
     NoCluster,
     /// The catalog has no complete generation.
-    #[error("the bucket has no complete backup: check the URL, or wait for the first backup")]
+    #[error(
+        "the bucket has no complete backup: check the URL and that backups are enabled, or wait for \
+         the first one"
+    )]
     NoBackup,
     /// The catalog does not have this generation.
     #[error("backup generation {0} does not exist or has expired: see `barnabas backup list`")]

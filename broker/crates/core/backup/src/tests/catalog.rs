@@ -78,7 +78,8 @@ fn warns_of_topics_deleted_before_restored_generation() {
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
-    let first = format!("topics: orders (last in generation 2, id {}), orders", deleted(2).id);
+    let first =
+        format!("deleted.topics: orders (last in generation 2, id {}), orders", deleted(2).id);
     assert!(kept.contains(&first), "{kept}");
     assert!(kept.contains("and 2 more"), "{kept}");
 }
