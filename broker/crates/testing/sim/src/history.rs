@@ -254,6 +254,12 @@ impl History {
         state.partition_mut(partition).deleting(before);
     }
 
+    /// Disabling tiered storage has deleted the remote records below an offset. A leader that had
+    /// local copies keeps its log start, so a later one without them serves a gap.
+    pub fn deleted_remote(&self, partition: &Partition, before: i64) {
+        self.state().partition_mut(partition).gaps_below = before;
+    }
+
     /// Records an acknowledged deletion and the resulting log start offset.
     pub fn deleted(&self, partition: &Partition, before: i64, start: i64) {
         self.trace.event(|| format!("{partition} starts at {start}"));

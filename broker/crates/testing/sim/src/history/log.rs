@@ -13,6 +13,8 @@ pub(super) struct PartitionHistory {
     corrupt_batches: BTreeMap<i64, i64>,
     /// Deletion was requested below this offset, so those records may be gone.
     start: i64,
+    /// Remote records were deleted below this offset, while replicas may have kept earlier ones.
+    pub(super) gaps_below: i64,
     /// The offset of the first record.
     pub(super) origin: i64,
 }
@@ -90,7 +92,7 @@ impl PartitionHistory {
             if read.offset < expected {
                 let text = format!("{} came after {}", read.offset, expected - 1);
                 findings.push((ViolationKind::NonMonotonicRead, text));
-            } else if read.offset > expected && guarantees.durable {
+            } else if read.offset > expected.max(self.gaps_below) && guarantees.durable {
                 let text = format!("{} came where {expected} was expected", read.offset);
                 findings.push((ViolationKind::SkippedRead, text));
             }

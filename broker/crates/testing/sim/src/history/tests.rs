@@ -134,6 +134,18 @@ fn detects_skipped_and_reordered_reads() {
 }
 
 #[test]
+fn reads_skip_only_deleted_remote_records() {
+    let found = reads(0, &[0, 1, 2, 3]);
+    let deleted = || {
+        let fixture = Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1), (2, 2), (3, 3)]);
+        fixture.history.deleted_remote(&fixture.partition, 2);
+        fixture
+    };
+    deleted().read(0, &[found[0], found[2]]).assert_valid();
+    deleted().read(0, &[found[0], found[3]]).assert_violation(ViolationKind::SkippedRead);
+}
+
+#[test]
 fn consumed_records_must_not_vanish() {
     let read = || Fixture::durable().acked(LEADER_ONLY, &[(0, 0), (1, 1)]);
     let read = || read().read(0, &reads(0, &[0, 1]));

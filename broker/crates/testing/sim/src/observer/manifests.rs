@@ -61,6 +61,9 @@ impl ManifestChecker {
             if allowed_loss == AllowedLoss::Uploaded && highest_end > history.start(&partition) {
                 history.deleting(&partition, highest_end);
             }
+            if allowed_loss == AllowedLoss::Uploaded && manifest.next_offset() < highest_end {
+                history.deleted_remote(&partition, highest_end);
+            }
             let kept = self.kept.entry(*id).or_default();
             let lost = if let AllowedLoss::Unreplicated(count) = allowed_loss {
                 let copies = replicas(cluster).filter(|it| it.1 == partition).map(|it| it.2);
