@@ -25,8 +25,8 @@ pub enum ReadError {
     NoCluster,
     /// The catalog has no complete generation.
     #[error(
-        "the bucket has no complete backup: check the URL and that backups are enabled, or wait for \
-         the first one"
+        "the bucket has no complete backup: check the URL and that backups are enabled, or wait \
+         for the first one"
     )]
     NoBackup,
     /// The catalog does not have this generation.
