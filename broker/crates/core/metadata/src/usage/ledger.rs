@@ -28,6 +28,10 @@ struct Account {
     /// The coverage that the last accepted total lacked, and the usage attributed to it.
     unmeasured: (i64, u64),
     held_since_ms: Option<i64>,
+    /// The coverage that the previous total lacked, whether it was accepted or not.
+    last_gap: i64,
+    /// Whether two consecutive totals had the same gap since one was accepted.
+    is_gap_stable: bool,
     /// Hashes of the ids admitted here that `used` may lack, each with its round.
     admitted: BTreeMap<u64, u64>,
     level: Level,
@@ -35,19 +39,23 @@ struct Account {
 
 impl Account {
     /// Applies a total that lacks the coverage `gap` and includes this broker's report of `round`.
-    fn update(&mut self, total: u64, gap: i64, round: u64, now_ms: i64) {
+    fn update(&mut self, total: u64, gap: i64, has_offline: bool, round: u64, now_ms: i64) {
+        self.is_gap_stable |= std::mem::replace(&mut self.last_gap, gap) == gap;
         match self.used {
             Some(_) if gap == self.unmeasured.0 => {}
             Some(used) if gap != 0 => {
                 if now_ms - *self.held_since_ms.get_or_insert(now_ms) < HOLD_MS {
                     return;
                 }
-                // Partitions stay offline. They keep counting with the usage that went missing.
-                self.unmeasured = (gap, used.saturating_sub(total));
+                // Offline or unreadable partitions keep counting with the usage that went missing.
+                // A gap that keeps changing comes from topics that are created and deleted.
+                let is_missing = has_offline || self.is_gap_stable;
+                self.unmeasured = (gap, if is_missing { used.saturating_sub(total) } else { 0 });
             }
             _ => self.unmeasured = (gap, 0),
         }
         (self.used, self.held_since_ms) = (Some(total.saturating_add(self.unmeasured.1)), None);
+        self.is_gap_stable = false;
         self.admitted.retain(|_, admitted| *admitted >= round);
     }
 }
@@ -56,7 +64,7 @@ impl Ledger {
     /// Starts a measurement, which will find every id admitted so far.
     pub fn begin(&mut self) -> Measurement {
         self.round += 1;
-        Measurement { round: self.round, tenants: BTreeMap::new() }
+        Measurement { round: self.round, ..Measurement::default() }
     }
 
     /// Stores the measurement for the next heartbeats.
@@ -86,10 +94,11 @@ impl Ledger {
             let Some(tenant) = tenants.get(&tallies.tenant) else { continue };
             let Row { amounts, coverage } = Row::decode(tallies);
             let complete = self.latest.tenants.get(&tenant.name).map_or([0; METERS], |it| it.1);
+            let has_offline = self.latest.offline.contains(&tenant.name);
             let accounts = self.accounts.entry(Arc::clone(&tenant.name)).or_default();
             for (at, account) in accounts.iter_mut().enumerate() {
                 let gap = complete[at].wrapping_sub(coverage[at]);
-                account.update(amounts[at].cast_unsigned(), gap, round, now_ms);
+                account.update(amounts[at].cast_unsigned(), gap, has_offline, round, now_ms);
                 let Some((limit, used)) = Meter::ALL[at].limit().zip(account.used) else {
                     continue;
                 };

@@ -1,6 +1,6 @@
 //! One broker's share of the tenants' usage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_wire::Uuid;
@@ -91,9 +91,16 @@ pub struct Measurement {
     pub(super) round: u64,
     /// Each tenant's row, and the coverage of a total that has every partition exactly once.
     pub(super) tenants: BTreeMap<Arc<str>, (Row, [i64; METERS])>,
+    /// The tenants that have a partition without a leader.
+    pub(super) offline: BTreeSet<Arc<str>>,
 }
 
 impl Measurement {
+    /// Records that `tenant` has a partition without a leader.
+    pub fn add_offline(&mut self, tenant: &Arc<str>) {
+        self.offline.insert(Arc::clone(tenant));
+    }
+
     /// Adds a topic that counts against `tenant`. `partitions` lists all of its partitions, with a
     /// reading for those that this broker leads and could measure.
     pub fn add(

@@ -128,6 +128,28 @@ fn offline_partitions_count_while_others_grow_and_shrink() {
 }
 
 #[test]
+fn topic_churn_keeps_missing_usage_only_for_lasting_gaps() {
+    for (has_offline, new_topics, expected) in
+        [(false, [10, 11, 12], 40), (true, [10, 11, 12], 70), (false, [10, 10, 12], 70)]
+    {
+        let (mut cluster, shop) = (Cluster::new(Meter::StoredBytes), Arc::from("shop"));
+        for new_topic in new_topics {
+            let mut measurement = cluster.ledgers[0].begin();
+            let emptied = [(0, Some(Reading::Exact(0))), (1, None)];
+            measurement.add(&shop, Meter::StoredBytes, Uuid([7; 16]), emptied);
+            measurement.add(&shop, Meter::StoredBytes, Uuid([new_topic; 16]), [(0, None)]);
+            if has_offline {
+                measurement.add_offline(&shop);
+            }
+            cluster.ledgers[0].finish(measurement);
+            cluster.resend(0);
+            cluster.now_ms += HOLD_MS / 2;
+        }
+        assert_eq!(cluster.ledgers[0].used("shop", Meter::StoredBytes), Some(expected));
+    }
+}
+
+#[test]
 fn counts_admitted_ids_until_totals_include_them() {
     let mut cluster = Cluster::new(Meter::Groups);
     assert_eq!(cluster.admit("shop.a"), 30);
