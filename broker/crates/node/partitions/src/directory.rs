@@ -24,7 +24,8 @@ use crate::deletion::{Delete, Deletions};
 use crate::flushes::{Flush, Flushes};
 use crate::prefetch::Prefetches;
 use crate::read_queue::ReadQueue;
-use crate::space::{Space, SpaceChange, WritePurpose, fits_in_reserve, has_headroom};
+use crate::reclaim_requests::Reclaims;
+use crate::space::{FreeSpace, Space, SpaceChange, WritePurpose, fits_in_reserve, has_headroom};
 use crate::{PartitionError, PartitionKey};
 
 /// A log directory. It is locked against other brokers while this exists.
@@ -59,6 +60,7 @@ pub struct LogDir {
     health: watch::Sender<DirHealth>,
     is_offline: AtomicBool,
     space: Space,
+    pub(super) reclaims: Reclaims,
     _lock: Lock,
 }
 
@@ -126,6 +128,7 @@ impl LogDir {
             health: watch::Sender::new(DirHealth::Online),
             is_offline: AtomicBool::new(false),
             space: Space::default(),
+            reclaims: Reclaims::default(),
             _lock: lock,
         })
     }
@@ -395,6 +398,7 @@ impl LogDir {
         }
         // If the disk has a fault, the write itself will fail.
         let Ok(volume) = self.writes.run(|| self.disk.capacity(&self.path)) else { return Ok(()) };
+        self.watch_space(volume, false);
         if self.refresh(volume, bytes, purpose) { Ok(()) } else { Err(PartitionError::NoSpace) }
     }
 
@@ -402,9 +406,16 @@ impl LogDir {
     /// the directory can take over from a full one. Blocks on the disk.
     pub(super) fn check_space(&self) -> bool {
         let Ok(volume) = self.disk.capacity(&self.path) else { return false };
+        self.watch_space(volume, true);
         let fits = self.refresh(volume, 1, WritePurpose::Records);
         self.space.reset_allowance();
         fits && has_headroom(volume)
+    }
+
+    fn watch_space(&self, volume: Capacity, is_heartbeat: bool) {
+        if self.reclaims.observe(FreeSpace::of(volume), is_heartbeat) {
+            self.wake.notify_one();
+        }
     }
 
     fn refresh(&self, volume: Capacity, bytes: u64, purpose: WritePurpose) -> bool {

@@ -33,6 +33,8 @@ mod offsets;
 mod prefetch;
 mod read;
 mod read_queue;
+mod reclaim;
+mod reclaim_requests;
 mod remote_log;
 mod remote_read;
 mod replica;

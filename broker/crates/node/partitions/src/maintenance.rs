@@ -13,7 +13,7 @@ use barnabas_storage::directory::OffsetCheckpoint;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
-use crate::{LogDir, Partitions, Replica};
+use crate::{LogDir, Partitions, Replica, reclaim};
 
 /// Interval of producer expiration (`producer.id.expiration.check.interval.ms`).
 const PRODUCER_CHECK: Duration = Duration::from_secs(600);
@@ -80,7 +80,7 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
             continue;
         }
         let tasks = due.take(Instant::now(), &intervals);
-        if tasks != Tasks::default() {
+        if tasks != Tasks::default() || dir.reclaims.is_due() {
             let (all, at) = (Arc::clone(&partitions), Arc::clone(&dir));
             running = Some(machine::spawn(async move {
                 let done = at.background.run({
@@ -89,6 +89,8 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
                 });
                 if let Err(error) = done.await {
                     tracing::warn!(%error, "log directory maintenance is delayed");
+                    // A requested reclaim is still due.
+                    tokio::time::sleep(SYNC_RETRY_DELAY).await;
                 }
             }));
         }
@@ -197,6 +199,7 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
 }
 
 fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
+    reclaim::run(partitions, dir);
     let now_ms = partitions.clock().wall_ms();
     if tasks.producers || tasks.retention || tasks.cleanup {
         let mut unsynced = Vec::new();

@@ -403,6 +403,15 @@ impl Replica {
         Ok(deleted)
     }
 
+    /// Closes the active segment unless it is empty, and has it synced. Blocks on the disk.
+    pub(super) fn roll(&self, now_ms: i64) -> Result<(), LogError> {
+        let end_offset = self.log.end_offset();
+        if self.log.roll(now_ms)? {
+            self.dir().flush_soon(self.key, end_offset);
+        }
+        Ok(())
+    }
+
     /// Runs `change` and propagates a new log start offset, even on failure. `core` is not locked
     /// meanwhile, so that Produce and Fetch do not wait for the disk.
     pub(super) fn move_start<T>(&self, change: impl FnOnce(&Log) -> T) -> T {

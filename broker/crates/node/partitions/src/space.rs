@@ -13,6 +13,8 @@ const RESERVE_SHARE: u64 = 100;
 const RESERVE_BYTES: std::ops::RangeInclusive<u64> = (16 << 20)..=(256 << 20);
 /// No more than this share of a small volume is kept free.
 const SMALL_SHARE: u64 = 8;
+/// A volume with less than this share free is nearly full.
+const LOW_SHARE: u64 = 5;
 /// Maximum bytes appended between free space checks.
 const ALLOWANCE_MAX: u64 = 64 << 20;
 /// Each check grants only this fraction of the free space, because the volume may be shared.
@@ -80,6 +82,21 @@ impl WritePurpose {
     }
 }
 
+/// The room that a volume has for produced records.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FreeSpace {
+    pub(super) bytes: u64,
+    /// Whether the volume is nearly full.
+    pub(super) is_low: bool,
+}
+
+impl FreeSpace {
+    pub(super) fn of(volume: Capacity) -> Self {
+        let bytes = volume.usable.saturating_sub(reserve(volume.total));
+        Self { bytes, is_low: bytes < volume.total / LOW_SHARE }
+    }
+}
+
 /// Free space accounting for one volume.
 #[derive(Debug, Default)]
 pub(super) struct Space {
@@ -117,8 +134,7 @@ impl Space {
         bytes: u64,
         purpose: WritePurpose,
     ) -> (bool, SpaceChange) {
-        let reserve = reserve(volume.total);
-        let free = volume.usable.saturating_sub(reserve);
+        let (reserve, free) = (reserve(volume.total), FreeSpace::of(volume).bytes);
         let was_full = self.full.load(Ordering::Relaxed);
         // Hysteresis, so that small deletions do not toggle the full state.
         let needed = if was_full { bytes.saturating_add(reserve / 4) } else { bytes };

@@ -7,9 +7,9 @@ use barnabas_bugs::Unpoisoned;
 
 use super::producers::remove_snapshot;
 use super::view::View;
-use super::{Log, LogConfig, LogError, Writer};
-use crate::disk::{DiskError, Severity};
-use crate::segment::Segment;
+use super::{Log, LogConfig, LogError, ReadError, Writer};
+use crate::disk::{DiskError, ReadMode, Severity};
+use crate::segment::{Segment, Walk};
 
 /// Numbers of deleted segments, by reason.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -93,6 +93,52 @@ impl Log {
             result.over_size = self.delete_over_size(&mut writer, &config, now_ms)?;
         }
         Ok(result)
+    }
+
+    /// The log start offset if retention applied to batches instead of segments. It is at most the
+    /// high watermark. A tiered log keeps its start, which the retention of the bucket advances.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error or if the log is corrupt.
+    pub fn retained_start(&self, now_ms: i64) -> Result<i64, ReadError> {
+        let (config, high_watermark) = (self.config(), self.high_watermark());
+        if !config.delete || config.local_retention.is_some() || self.has_remote() {
+            return Ok(self.start_offset());
+        }
+        let is_expired = |at_ms: i64| {
+            config.retention_ms >= 0 && at_ms >= 0 && now_ms - at_ms > config.retention_ms
+        };
+        let is_excess = |left| u64::try_from(config.retention_bytes).is_ok_and(|kept| left >= kept);
+        self.with_view(|view| {
+            let (mut start, segments) = (view.start, &view.segments[view.floor(view.start)..]);
+            let sizes: Vec<u64> = segments.iter().map(|segment| segment.size()).collect();
+            let mut left: u64 = sizes.iter().sum();
+            // The timestamp is cached, so that an idle log's files stay closed.
+            if start == view.end
+                || !(is_excess(left) || segments[0].first_timestamp()?.is_some_and(is_expired))
+            {
+                return Ok(start);
+            }
+            self.mark_accessed();
+            for (segment, size) in segments.iter().zip(sizes) {
+                if let Some(first) = segment.find_with(ReadMode::Exact, start)? {
+                    let file = segment.file()?;
+                    let mut walk = Walk::new(file.as_ref(), first.position, size);
+                    while let Some(batch) = walk.next()? {
+                        if batch.header.last_offset() >= high_watermark
+                            || !(is_excess(left - batch.end())
+                                || is_expired(batch.header.max_timestamp))
+                        {
+                            return Ok(start);
+                        }
+                        start = batch.header.last_offset() + 1;
+                    }
+                }
+                left -= size;
+            }
+            Ok(start)
+        })
     }
 
     /// Removes deleted segment files whose delay has expired. Returns the number still pending.

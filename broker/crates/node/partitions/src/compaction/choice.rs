@@ -68,13 +68,11 @@ impl Partitions {
             (logs.to_roll.remove(&replica.key), logs.early.contains(&replica.key));
         drop(logs);
         let dirty = || replica.log.segments().iter().filter(|it| it.end_offset > cleaned).count();
-        if rolls && dirty() < EARLY_SEGMENTS_MAX {
-            let end_offset = replica.log.end_offset();
-            match replica.log.roll(now_ms) {
-                Ok(true) => replica.dir().flush_soon(replica.key, end_offset),
-                Ok(false) => {}
-                Err(error) => self.record_failed(replica, &error),
-            }
+        if rolls
+            && dirty() < EARLY_SEGMENTS_MAX
+            && let Err(error) = replica.roll(now_ms)
+        {
+            self.record_failed(replica, &error);
         }
         if is_early { 0.0 } else { replica.settings().min_cleanable_ratio }
     }

@@ -76,7 +76,8 @@ impl UsageMeter {
         self.deleted.retain(|key, _| partitions.get(key).is_some());
     }
 
-    /// Returns the replicas, followers included, that should be compacted early.
+    /// Applies retention early for tenants near their limit. Returns the replicas, followers
+    /// included, that should be compacted early.
     async fn measure_logs(
         &mut self,
         node: &Node,
@@ -91,12 +92,18 @@ impl UsageMeter {
             let level = tenants.iter().map(|tenant| storage_level(node, tenant)).max();
             let Some(level) = level else { continue };
             let mut sizes = Vec::with_capacity(topic.partitions.len());
+            if topic.partitions.values().any(|partition| !partition.has_leader()) {
+                tenants.iter().for_each(|tenant| measurement.add_offline(&tenant.name));
+            }
             for (&partition, state) in &topic.partitions {
                 consume_budget().await;
                 let (key, mut found) = (PartitionKey { topic: topic.id, partition }, None);
                 if let Some(replica) = node.replicas.partitions.get(&key) {
                     if needs_compaction(&replica, level) {
                         compactable.insert(key);
+                    }
+                    if level != Level::Normal {
+                        replica.reclaim();
                     }
                     if state.leader == node.cluster.identity.node_id {
                         let local = self.local_bytes(&replica, &mut timeout).await;

@@ -79,6 +79,32 @@ fn retention_by_size_keeps_at_least_the_limit() {
 }
 
 #[test]
+fn retained_start_keeps_every_batch_that_retention_keeps() {
+    // Ten batches of two records, at 1,000 to 1,900 ms.
+    let start = |segment_bytes, retention_ms, batches: i64, change: fn(&mut LogConfig)| {
+        let log = small(&SimDisk::new(0), |config| config.segment_bytes = segment_bytes);
+        fill(&log, 10);
+        let retention_bytes = (i64::try_from(log.size()).unwrap() / 10 * batches).max(-1);
+        let mut config = LogConfig { retention_ms, retention_bytes, ..(*log.config()).clone() };
+        change(&mut config);
+        log.set_config(config);
+        log.increment_start_offset(1).unwrap();
+        log.set_high_watermark(18);
+        log.retained_start(2_000).unwrap()
+    };
+    for segment_bytes in [400, 1 << 20] {
+        let limits = [(-1, -1), (700, -1), (-1, 3), (700, 9), (0, -1), (-1, 0), (-1, 10)];
+        let found = limits.map(|(ms, batches)| start(segment_bytes, ms, batches, |_| {}));
+        assert_eq!(found, [1, 6, 14, 6, 18, 18, 1]);
+        assert_eq!(start(segment_bytes, 0, 0, |config| config.delete = false), 1);
+        let tier = |config: &mut LogConfig| {
+            config.local_retention = Some(crate::config::LocalRetention { ms: 0, bytes: 0 });
+        };
+        assert_eq!(start(segment_bytes, 0, 0, tier), 1);
+    }
+}
+
+#[test]
 fn retention_by_time_may_empty_the_log() {
     let log = small(&SimDisk::new(0), |config| config.retention_ms = 10_000);
     fill(&log, 10);

@@ -50,6 +50,14 @@ async fn deleting_records_of_active_segment_lowers_usage() {
 }
 
 #[tokio::test]
+async fn retention_applies_inside_active_segment() {
+    let (server, mut client) = full(&[("retention.bytes", "1000")]).await;
+    let kept = record(&server, 0).len() as u64;
+    until("retention", async || measure(&server.node, Meter::StoredBytes).await == kept).await;
+    assert_eq!(client.produce(0, record(&server, 3)).await.base_offset, 3);
+}
+
+#[tokio::test]
 async fn tombstones_shrink_active_segment() {
     let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.99")];
     let (server, mut client) = full(&configs).await;

@@ -7,7 +7,10 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::{DiskBroker, id};
-use crate::support::{TIMEOUT, replica, requests};
+use crate::support::{TIMEOUT, replica, requests, until};
+
+/// The records are from 1970, and a full volume applies retention at once.
+const KEEP: (&str, &str) = ("retention.ms", "-1");
 
 fn data(base_offset: i64) -> EncodedBatch {
     requests::record(transactional(base_offset, 0), 0, None, Some(b"in a transaction"))
@@ -48,7 +51,8 @@ impl DiskBroker {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leader_appends_marker_on_full_volume() {
     let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
-    assert_eq!(broker.create_with("t", 1, &[("segment.ms", "1000")]).await, ErrorCode::NONE);
+    let configs = [("segment.ms", "1000"), KEEP];
+    assert_eq!(broker.create_with("t", 1, &configs).await, ErrorCode::NONE);
     let replica = broker.in_dir("/a");
     // Set the limit before the first append, which reads the free space.
     broker.disk.limit_capacity(400_000);
@@ -65,7 +69,7 @@ async fn leader_appends_marker_on_full_volume() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn follower_stores_marker_and_preceding_records_on_full_volume() {
     let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
-    broker.create("t", 1).await;
+    assert_eq!(broker.create_with("t", 1, &[KEEP]).await, ErrorCode::NONE);
     let replica = broker.in_dir("/a");
     broker.fill().await;
     let store = |batches: &[Bytes]| {
@@ -102,5 +106,27 @@ async fn updates_space_report_without_appends() {
     broker.disk.limit_capacity(360_000);
     until(SpaceReport { full: vec![id(0)], spacious: Vec::new() }).await;
     broker.disk.limit_capacity(1 << 30);
+    broker.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn volume_smaller_than_a_segment_stays_writable() {
+    let broker = DiskBroker::start_on(SimDisk::new(1), &["/a"]).await;
+    assert_eq!(
+        broker.create_with("t", 1, &[("retention.bytes", "2000000")]).await,
+        ErrorCode::NONE
+    );
+    broker.disk.limit_capacity(16_000_000);
+    let (replica, clock) = (broker.in_dir("/a"), broker.node.clock.as_ref());
+    let batch = requests::plain_record(clock.wall_ms(), &vec![7; 500_000]);
+    for _ in 0..100 {
+        until("free space", async || {
+            broker.node.replicas.partitions.space_report().await;
+            replica.log.segments().last().is_some_and(|active| active.size < 5_000_000)
+                && replica.produce(&batch, false, true, clock).is_ok()
+        })
+        .await;
+    }
+    assert!(replica.log.size() >= 2_000_000);
     broker.stop().await;
 }

@@ -1,0 +1,107 @@
+//! Applies retention early while a volume or a tenant runs out of space.
+//!
+//! Retention deletes whole segments, every few minutes. That is too late if the segments are as
+//! large as the volume, or as a tenant's limit.
+
+use std::sync::Arc;
+
+use barnabas_storage::LogError;
+
+use crate::space::FreeSpace;
+use crate::{LogDir, Partitions, Replica};
+
+/// Bytes matter once they reach this fraction of the free space. Other files may share the volume.
+const FREE_SHARE: u64 = 4;
+/// The smallest segment that is closed early, in bytes and as a fraction of its log.
+const ROLLED_BYTES_MIN: u64 = 1 << 20;
+const ROLLED_SHARE: u64 = 8;
+
+impl Replica {
+    /// Schedules the deletion of every record that retention does not keep.
+    pub fn reclaim(&self) {
+        if has_retention(self) {
+            let dir = self.dir();
+            dir.reclaims.request(self.key);
+            dir.wake.notify_one();
+        }
+    }
+}
+
+/// Serves the requests of `dir`. Blocks on the disk.
+pub(super) fn run(partitions: &Partitions, dir: &Arc<LogDir>) {
+    let (has_volume, of_tenants) = dir.reclaims.take();
+    let now_ms = partitions.clock().wall_ms();
+    for replica in of_tenants.iter().filter_map(|key| partitions.get(key)) {
+        attempt(&replica, || {
+            trim(&replica, now_ms);
+            replica.apply_retention(now_ms)?;
+            roll(&replica, now_ms)
+        });
+    }
+    if has_volume && let Ok(volume) = dir.disk.capacity(&dir.path) {
+        let mut replicas = partitions.all();
+        replicas.retain(|replica| replica.is_in(dir));
+        reclaim_volume(&replicas, FreeSpace::of(volume), now_ms);
+    }
+}
+
+fn reclaim_volume(replicas: &[Arc<Replica>], space: FreeSpace, now_ms: i64) {
+    let matters = |bytes: u64| bytes >= space.bytes / FREE_SHARE;
+    if !matters(replicas.iter().map(|replica| replica.log.size()).sum()) {
+        return;
+    }
+    // An active segment expires only once it is closed, and a retention period has passed.
+    let rolls = matters(replicas.iter().map(|replica| rollable_bytes(replica)).sum());
+    for replica in replicas {
+        attempt(replica, || {
+            replica.apply_retention(now_ms)?;
+            if space.is_low {
+                replica.log.remove_deleted(i64::MAX)?;
+            }
+            if rolls { roll(replica, now_ms) } else { Ok(()) }
+        });
+    }
+}
+
+fn attempt(replica: &Replica, work: impl FnOnce() -> Result<(), LogError>) {
+    if replica.is_offline() || replica.log.is_deleted() {
+        return;
+    }
+    if let Err(error) = work() {
+        let (topic, partition) = (replica.topic(), replica.key.partition);
+        tracing::warn!(topic, partition, %error, "failed to reclaim space");
+        replica.handle_error(&error.into());
+    }
+}
+
+fn has_retention(replica: &Replica) -> bool {
+    let config = &replica.settings().log;
+    let is_limited = config.retention_ms >= 0 || config.retention_bytes >= 0;
+    config.delete && (is_limited || config.local_retention.is_some())
+}
+
+/// The size of the active segment if closing it can free space, or else 0.
+fn rollable_bytes(replica: &Replica) -> u64 {
+    let active = replica.log.segments().last().map_or(0, |segment| segment.size);
+    let is_large = active >= ROLLED_BYTES_MIN.max(replica.log.size() / ROLLED_SHARE);
+    if is_large && has_retention(replica) { active } else { 0 }
+}
+
+fn roll(replica: &Replica, now_ms: i64) -> Result<(), LogError> {
+    if rollable_bytes(replica) > 0 { replica.roll(now_ms) } else { Ok(()) }
+}
+
+/// Advances a leader's log start offset inside a segment. Followers adopt it with their next fetch.
+fn trim(replica: &Replica, now_ms: i64) {
+    if replica.leading_epoch().is_none() {
+        return;
+    }
+    // A corrupt batch is for fetches to report. Retention of whole segments still applies.
+    let Ok(start) = replica.log.retained_start(now_ms) else { return };
+    if start > replica.log.start_offset()
+        && let Err(error) = replica.delete_records(start)
+    {
+        // A former leader, or the read-only copy of a cluster link.
+        tracing::debug!(partition = %replica.key, %error, "cannot advance the log start offset");
+    }
+}
