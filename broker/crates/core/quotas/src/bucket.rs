@@ -27,7 +27,12 @@ impl TokenBucket {
         if tokens >= 0.0 { Duration::ZERO } else { throttle_duration(-tokens / limit * 1e3) }
     }
 
-    fn tokens(&self, window: Window, limit: f64, now_ms: i64) -> f64 {
+    /// Forgives the debt beyond `debt_max` tokens.
+    pub(crate) fn limit_debt(&mut self, window: Window, limit: f64, debt_max: f64, now_ms: i64) {
+        self.level = Some((self.tokens(window, limit, now_ms).max(-debt_max), now_ms));
+    }
+
+    pub(crate) fn tokens(&self, window: Window, limit: f64, now_ms: i64) -> f64 {
         let full = limit * window.length_ms() as f64 / 1e3;
         self.level.map_or(full, |(tokens, since_ms)| {
             full.min(tokens + limit * (now_ms - since_ms).max(0) as f64 / 1e3)

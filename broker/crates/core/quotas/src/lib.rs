@@ -4,12 +4,13 @@
 //! request time; a [`NamedRate`] adds the owner's name. A [`TokenBucket`] allows bursts and is used
 //! for topic mutations. [`Meters`] holds one meter per quota entity. [`ConnectionRateLimiter`]
 //! limits the connection rate. [`ReadScheduler`] shares a disk between readers, and [`FairQueue`]
-//! shares memory or threads.
+//! shares memory or threads. A [`FairRate`] is a limit that several users share.
 
 mod account;
 mod bucket;
 mod connections;
 mod fair_queue;
+mod fair_rate;
 mod limits;
 mod meters;
 mod named;
@@ -23,6 +24,7 @@ pub use account::{Account, Party};
 pub use bucket::TokenBucket;
 pub use connections::{ConnectionDecision, ConnectionRateLimiter, ConnectionRates};
 pub use fair_queue::FairQueue;
+pub use fair_rate::FairRate;
 pub use limits::{Client, Entity, Limits, Name};
 pub use meters::{Meter, Meters};
 pub use named::{NamedRate, Reading, busiest};

@@ -11,8 +11,9 @@ use barnabas_bugs::Unpoisoned;
 use barnabas_metadata::tenant::Limit;
 
 /// The limits with their own `reason` label. All other rejections count as `policy`.
-const REASONS: [Limit; 6] = [
+const REASONS: [Limit; 7] = [
     Limit::StoredBytes,
+    Limit::SharedProducerByteRate,
     Limit::Connections,
     Limit::ProducerIdRate,
     Limit::Groups,

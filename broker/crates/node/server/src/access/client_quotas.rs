@@ -13,6 +13,7 @@ use barnabas_security::Requester;
 
 use super::handles::QuotaHandles;
 use super::metered::{Metered, SharedRate};
+use super::tenant_rates::PRODUCE_THROTTLE_MAX;
 use super::tenants::TenantAccounts;
 use super::{Quotas, Usage};
 
@@ -93,12 +94,13 @@ impl ClientQuotas {
 impl Quotas for ClientQuotas {
     fn charge(&self, requester: Requester<'_>, usage: Usage, handles: &QuotaHandles) -> Duration {
         let charged = handles.with_tenant(&self.tenants, requester.principal, |tenant| {
-            let now_ms = self.clock.monotonic_ms();
-            let shared = tenant.account.charge(usage, now_ms);
+            let (user, now_ms) = (requester.principal.name(), self.clock.monotonic_ms());
+            let shared = tenant.account.charge(user, usage, now_ms);
+            let shared = if usage.is_retriable { shared.min(PRODUCE_THROTTLE_MAX) } else { shared };
             let is_throttled = !shared.is_zero() && !usage.is_acquired;
             let wait = shared.max(self.charge_client(requester, usage, handles, is_throttled));
             if usage.fetched_bytes > 0 && (wait.is_zero() || usage.is_acquired) {
-                tenant.account.rates().record_fetched(usage.fetched_bytes, now_ms);
+                tenant.account.rates().record_fetched(user, usage.fetched_bytes, now_ms);
             }
             wait
         });

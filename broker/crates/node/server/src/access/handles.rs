@@ -1,6 +1,7 @@
 //! A connection's cached quota lookups.
 
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_quotas::Client;
@@ -8,6 +9,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_security::Principal;
 
 use super::metered::RateHandle;
+use super::tenant_rates::PRODUCE_THROTTLE_MAX;
 use super::tenants::{TenantAccount, TenantAccounts};
 
 /// The meters that a connection used last, so that a steady request locks no broker-wide table.
@@ -42,6 +44,23 @@ impl QuotaHandles {
         limit: Limit,
     ) -> Option<u64> {
         self.with_tenant(accounts, principal, |tenant| tenant.definition.limit(limit))?
+    }
+
+    /// The throttle time for a Produce request that must be retried, because throttling alone has
+    /// not kept the principal near its share of `sharedProducerByteRate`.
+    pub(crate) fn produce_backoff(
+        &self,
+        accounts: &TenantAccounts,
+        principal: &Principal,
+        now_ms: i64,
+    ) -> Option<Duration> {
+        self.with_tenant(accounts, principal, |tenant| {
+            let debt = tenant.account.rates().produce_debt(principal.name(), now_ms);
+            (debt > PRODUCE_THROTTLE_MAX).then(|| {
+                tenant.account.counters.rejected(Limit::SharedProducerByteRate);
+                PRODUCE_THROTTLE_MAX
+            })
+        })?
     }
 
     /// Each request can have another client id.

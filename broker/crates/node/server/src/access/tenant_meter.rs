@@ -89,6 +89,11 @@ impl TenantMeter {
         self.state()?.tenant()
     }
 
+    /// The principal of the latest request, with its tenant.
+    pub(crate) fn member(&self) -> Option<Principal> {
+        Some(self.state()?.admitted.as_ref()?.0.clone())
+    }
+
     /// Whether the connection has joined a tenant since the last call.
     pub(crate) fn take_joined(&self) -> bool {
         self.has_joined.load(Relaxed) && self.has_joined.swap(false, Relaxed)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
-use barnabas_quotas::{Rate, RecentCache, Window};
+use barnabas_quotas::{FairRate, Rate, RecentCache, Window};
 
 use super::usage::Usage;
 
@@ -11,6 +11,11 @@ use super::usage::Usage;
 const PRODUCER_TTL_MS: i64 = 600_000;
 /// Half of the time in which clients expect a connection to be set up.
 const INHERITED_THROTTLE_MAX: Duration = Duration::from_secs(5);
+/// The longest throttle time of a producer that expects responses. Its requests would time out
+/// after 30 s, and it would send them again on a new connection.
+pub(super) const PRODUCE_THROTTLE_MAX: Duration = Duration::from_secs(20);
+/// Producers with acks=0 can outrun a rate. A user must recover soon after they have stopped.
+const DEBT_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Debug)]
 pub(super) struct TenantRates {
@@ -50,33 +55,40 @@ impl TenantRates {
         ] {
             let limit = tenant.limit(limit).map(|limit| limit as f64);
             if limit != rate.limit {
-                *rate = LimitedRate { limit, rate: Rate::default() };
+                let shares = limit.map(|limit| FairRate::new(self.window, limit));
+                *rate = LimitedRate { limit, rate: Rate::default(), shares };
             }
         }
     }
 
-    /// Records everything except fetched bytes, and returns the throttle time.
+    /// Records everything except fetched bytes, and returns the user's throttle time.
     ///
     /// A fetch is throttled for earlier usage only. If its own size counted, the small fetches of
     /// other users could hold back a large batch forever.
-    pub(super) fn charge(&mut self, usage: Usage, now_ms: i64) -> Duration {
+    pub(super) fn charge(&mut self, user: &str, usage: Usage, now_ms: i64) -> Duration {
         let window = self.window;
-        let busy = self.busy.charge(window, usage.busy.as_secs_f64() * 100.0, now_ms);
-        let ids = self.requested_ids.charge(window, usage.producer_ids.into(), now_ms);
-        let produced = self.produced.charge(window, usage.produced_bytes as f64, now_ms);
-        let wait = busy.max(ids).min(window.sample).max(produced);
-        if usage.fetched_bytes == 0 { wait } else { wait.max(self.fetched.excess(window, now_ms)) }
+        let busy = self.busy.charge_briefly(window, user, usage.busy.as_secs_f64() * 100.0, now_ms);
+        let ids =
+            self.requested_ids.charge_briefly(window, user, usage.producer_ids.into(), now_ms);
+        let produced = self.produced.charge(window, user, usage.produced_bytes as f64, now_ms);
+        let wait = busy.max(ids).max(produced);
+        if usage.fetched_bytes == 0 { wait } else { wait.max(self.fetched.excess(user, now_ms)) }
     }
 
-    /// The throttle time of a new connection, for the rates that only muting enforces.
-    pub(super) fn inherited_throttle(&mut self, now_ms: i64) -> Duration {
-        let busy = self.busy.excess(self.window, now_ms).min(self.window.sample);
-        busy.max(self.produced.excess(self.window, now_ms)).min(INHERITED_THROTTLE_MAX)
+    /// The time until the user's produced bytes are within its rate again.
+    pub(super) fn produce_debt(&self, user: &str, now_ms: i64) -> Duration {
+        self.produced.excess(user, now_ms)
+    }
+
+    /// The throttle time of a user's new connection.
+    pub(super) fn inherited_throttle(&self, user: &str, now_ms: i64) -> Duration {
+        let busy = self.busy.excess(user, now_ms).min(self.window.sample);
+        busy.max(self.produce_debt(user, now_ms)).min(INHERITED_THROTTLE_MAX)
     }
 
     /// Records bytes that are sent to a consumer.
-    pub(super) fn record_fetched(&mut self, bytes: usize, now_ms: i64) {
-        self.fetched.charge(self.window, bytes as f64, now_ms);
+    pub(super) fn record_fetched(&mut self, user: &str, bytes: usize, now_ms: i64) {
+        self.fetched.charge(self.window, user, bytes as f64, now_ms);
     }
 
     /// Whether a producer may write to a partition that does not know its id.
@@ -108,21 +120,38 @@ impl TenantRates {
 #[derive(Debug, Default)]
 struct LimitedRate {
     limit: Option<f64>,
+    /// The recent usage.
     rate: Rate,
+    /// Enforces `limit`.
+    shares: Option<FairRate>,
 }
 
 impl LimitedRate {
     /// Zero usage is never throttled.
-    fn charge(&mut self, window: Window, amount: f64, now_ms: i64) -> Duration {
+    fn charge(&mut self, window: Window, user: &str, amount: f64, now_ms: i64) -> Duration {
         if amount == 0.0 {
             return Duration::ZERO;
         }
         self.rate.record(window, amount, now_ms);
-        self.excess(window, now_ms)
+        if let Some(shares) = &mut self.shares {
+            shares.take(user, amount, now_ms);
+            shares.limit_debt(DEBT_MAX, now_ms);
+        }
+        self.excess(user, now_ms)
     }
 
-    fn excess(&mut self, window: Window, now_ms: i64) -> Duration {
-        self.limit.map_or(Duration::ZERO, |limit| self.rate.excess(window, limit, now_ms))
+    /// Throttles for at most one sample, so that heartbeats get through. Clients may then exceed
+    /// the limit, which is forgiven after one window.
+    fn charge_briefly(&mut self, window: Window, user: &str, amount: f64, now_ms: i64) -> Duration {
+        let wait = self.charge(window, user, amount, now_ms);
+        if let Some(shares) = self.shares.as_mut().filter(|_| !wait.is_zero()) {
+            shares.limit_debt(window.sample * window.samples, now_ms);
+        }
+        wait.min(window.sample)
+    }
+
+    fn excess(&self, user: &str, now_ms: i64) -> Duration {
+        self.shares.as_ref().map_or(Duration::ZERO, |shares| shares.excess(user, now_ms))
     }
 }
 
@@ -136,7 +165,7 @@ mod tests {
         let mut rates = TenantRates::new(Window { samples: 11, sample: SECOND });
         let tenant = Tenant { limits: [(limit, value)].into(), ..Tenant::default() };
         // Usage from before the limit must not count.
-        rates.record_fetched(1 << 30, 0);
+        rates.record_fetched("a", 1 << 30, 0);
         rates.set_limits(&tenant);
         rates
     }
@@ -145,28 +174,36 @@ mod tests {
     fn small_fetches_do_not_starve_large_batch() {
         let mut rates = limited(Limit::SharedConsumerByteRate, 100);
         let large = Usage { fetched_bytes: 5_000, ..Usage::default() };
-        rates.record_fetched(100, 0);
-        assert_eq!(rates.charge(large, 0), Duration::ZERO);
-        rates.record_fetched(5_000, 0);
-        assert_eq!(rates.charge(large, 0), SECOND * 41);
-        assert_eq!(rates.charge(Usage::default(), 0), Duration::ZERO);
+        rates.record_fetched("a", 100, 0);
+        assert_eq!(rates.charge("a", large, 0), Duration::ZERO);
+        rates.record_fetched("a", 5_000, 0);
+        assert_eq!(rates.charge("a", large, 0), SECOND * 40);
+        assert_eq!(rates.charge("a", Usage::default(), 0), Duration::ZERO);
     }
 
     #[test]
     fn throttles_request_time_and_id_requests_for_at_most_one_sample() {
         let usage = Usage { busy: SECOND, producer_ids: 100, ..Usage::default() };
         for limit in [Limit::SharedRequestPercentage, Limit::ProducerIdRate] {
-            assert_eq!(limited(limit, 1).charge(usage, 0), SECOND);
+            assert_eq!(limited(limit, 1).charge("a", usage, 0), SECOND);
         }
     }
 
     #[test]
     fn new_connections_inherit_bounded_throttle() {
         let mut rates = limited(Limit::SharedProducerByteRate, 100);
-        for (produced_bytes, seconds) in [(1_000, 0), (200, 2), (9_000, 5)] {
-            rates.charge(Usage { produced_bytes, ..Usage::default() }, 0);
-            assert_eq!(rates.inherited_throttle(0), SECOND * seconds);
+        for (produced_bytes, seconds) in [(1_000, 0), (300, 2), (9_000, 5)] {
+            rates.charge("a", Usage { produced_bytes, ..Usage::default() }, 0);
+            assert_eq!(rates.inherited_throttle("a", 0), SECOND * seconds);
+            assert_eq!(rates.inherited_throttle("b", 0), Duration::ZERO);
         }
+    }
+
+    #[test]
+    fn debt_is_bounded() {
+        let mut rates = limited(Limit::SharedProducerByteRate, 1);
+        let flood = Usage { produced_bytes: 1 << 30, ..Usage::default() };
+        assert_eq!(rates.charge("a", flood, 0), DEBT_MAX);
     }
 
     #[test]

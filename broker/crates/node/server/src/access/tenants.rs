@@ -110,15 +110,20 @@ impl TenantAccounts {
         is_admitted
     }
 
-    pub(crate) fn inherited_throttle(&self, tenant: &str, now_ms: i64) -> Duration {
-        self.get(tenant).map_or(Duration::ZERO, |it| it.rates().inherited_throttle(now_ms))
+    pub(crate) fn inherited_throttle(&self, member: &Principal, now_ms: i64) -> Duration {
+        let account = self.of(member);
+        account.map_or(Duration::ZERO, |it| it.rates().inherited_throttle(member.name(), now_ms))
     }
 
     /// Charges thread time that belongs to no completed request.
-    pub(crate) fn charge_time(&self, tenant: &str, busy: Duration, now_ms: i64) {
-        if let Some(account) = self.get(tenant) {
-            account.charge(Usage { busy, ..Usage::default() }, now_ms);
+    pub(crate) fn charge_time(&self, member: &Principal, busy: Duration, now_ms: i64) {
+        if let Some(account) = self.of(member) {
+            account.charge(member.name(), Usage { busy, ..Usage::default() }, now_ms);
         }
+    }
+
+    fn of(&self, member: &Principal) -> Option<Arc<TenantAccount>> {
+        self.get(member.tenant()?)
     }
 
     pub(super) fn get(&self, tenant: &str) -> Option<Arc<TenantAccount>> {
@@ -128,9 +133,9 @@ impl TenantAccounts {
 
 impl TenantAccount {
     /// Meters the request time, and returns the result of [`TenantRates::charge`].
-    pub(super) fn charge(&self, usage: Usage, now_ms: i64) -> Duration {
+    pub(super) fn charge(&self, user: &str, usage: Usage, now_ms: i64) -> Duration {
         self.counters.request_ns.fetch_add(usage.busy.as_nanos() as u64, Ordering::Relaxed);
-        self.rates().charge(usage, now_ms)
+        self.rates().charge(user, usage, now_ms)
     }
 
     pub(super) fn rates(&self) -> MutexGuard<'_, TenantRates> {

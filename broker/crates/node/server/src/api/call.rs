@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use barnabas_metadata::tenant::Limit;
 use barnabas_metrics::RequestTimes;
 use barnabas_net::{CompletedRequest, ConnectionRejection, ListenerRole, Outgoing, Pending};
+use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::{
     ApiKey, DecodeError, Decoder, EncodeError, ErrorCode, ErrorCounts, Message, Request,
     encode_counted_response,
@@ -78,10 +79,21 @@ impl Call {
         if self.context.key == ApiKey::Produce
             && self.context.tenant_limit(Limit::SharedProducerByteRate).is_some()
         {
-            let usage = Usage { produced_bytes: self.frame_bytes, ..Usage::default() };
-            self.early_throttle = Some(self.context.charge(usage));
+            // Records with acks=0 would be lost by a rejection, or by the disconnect after one.
+            let is_retriable = self.acks().is_some_and(|acks| self.context.expects_responses(acks));
+            let backoff = is_retriable.then(|| self.context.produce_backoff()).flatten();
+            let usage =
+                Usage { produced_bytes: self.frame_bytes, is_retriable, ..Usage::default() };
+            self.context.is_over_rate = backoff.is_some();
+            self.early_throttle = backoff.or_else(|| Some(self.context.charge(usage)));
         }
         self.early_throttle.is_some_and(|throttle| !throttle.is_zero())
+    }
+
+    /// The `acks` of a Produce request, unless the request is malformed.
+    fn acks(&self) -> Option<i16> {
+        let request = ProduceRequest::decode(&mut self.body.clone(), self.context.version);
+        request.ok().map(|request| request.acks)
     }
 
     /// Decodes the request and releases the frame, so that a request waiting for replication holds

@@ -1,6 +1,7 @@
 //! Per-request context for handlers.
 
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,7 @@ const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 pub(super) struct ConnectionState {
     quotas: QuotaHandles,
     fetches: ConnectionFetches,
+    has_unacknowledged_records: AtomicBool,
 }
 
 /// A request's header and connection.
@@ -54,6 +56,8 @@ pub struct RequestContext {
     is_forwarding_expired: bool,
     /// Whether the request is part of a SASL exchange, so the user is not yet known.
     pub(super) is_sasl_exchange: bool,
+    /// Whether the records of a Produce request must be rejected for the tenant's byte rate.
+    pub(super) is_over_rate: bool,
     /// Set if the request did not reach the active controller.
     pub(super) missed: NotControllerFlag,
     state: Arc<ConnectionState>,
@@ -82,6 +86,7 @@ impl RequestContext {
             is_forwarded: false,
             is_forwarding_expired: false,
             is_sasl_exchange: false,
+            is_over_rate: false,
             missed: NotControllerFlag::default(),
             state,
         }
@@ -179,6 +184,17 @@ impl RequestContext {
     /// A limit of the client's tenant.
     pub(super) fn tenant_limit(&self, limit: Limit) -> Option<u64> {
         self.state.quotas.tenant_limit(&self.node.security.tenants, &self.principal, limit)
+    }
+
+    /// Records the `acks` of a Produce request. Returns whether the connection has never used 0.
+    pub(super) fn expects_responses(&self, acks: i16) -> bool {
+        !self.state.has_unacknowledged_records.fetch_or(acks == 0, Ordering::Relaxed) && acks != 0
+    }
+
+    /// See [`QuotaHandles::produce_backoff`].
+    pub(super) fn produce_backoff(&self) -> Option<Duration> {
+        let (tenants, now_ms) = (&self.node.security.tenants, self.node.clock.monotonic_ms());
+        self.state.quotas.produce_backoff(tenants, &self.principal, now_ms)
     }
 
     pub(super) fn fetch_state(&self) -> &ConnectionFetches {

@@ -167,9 +167,9 @@ impl Drop for ClientSession {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
         self.node.coordinators.share_partitions.close_connection((Arc::clone(listener), *peer));
-        if let Some(tenant) = self.tenant() {
+        if let Some(member) = self.principal().map(|it| it.with_tenant(self.tenant())) {
             let (busy, now_ms) = (self.connection.busy.take(), self.node.clock.monotonic_ms());
-            self.node.security.tenants.charge_time(&tenant, busy, now_ms);
+            self.node.security.tenants.charge_time(&member, busy, now_ms);
         }
     }
 }
@@ -225,8 +225,8 @@ impl Session for ClientSession {
     }
 
     fn inherited_throttle(&self) -> Duration {
-        self.meter.as_ref().and_then(TenantMeter::tenant).map_or(Duration::ZERO, |tenant| {
-            self.node.security.tenants.inherited_throttle(&tenant, self.node.clock.monotonic_ms())
+        self.meter.as_ref().and_then(TenantMeter::member).map_or(Duration::ZERO, |member| {
+            self.node.security.tenants.inherited_throttle(&member, self.node.clock.monotonic_ms())
         })
     }
 

@@ -1,7 +1,7 @@
 //! Produce: appends record batches.
 
 mod deferred;
-mod producer_ids;
+mod rates;
 mod schemas;
 mod stored_bytes;
 mod validation;
@@ -72,6 +72,7 @@ pub(crate) async fn handle(
         registry: None,
         budget: RequestBudget::default(),
         delay: Duration::ZERO,
+        hangs_up: false,
     };
     // Append before the first await, so that pipelined batches keep their order. Only the first
     // batch of a transaction, expensive batches, and those with unknown schema ids or a slow disk
@@ -108,7 +109,8 @@ pub(crate) async fn handle(
         node_endpoints = response.fill_current_leaders(node, ctx);
     }
     let responses = response.topics.into_iter().map(|(_, topic)| topic).collect();
-    Reply::new(ProduceResponse { responses, node_endpoints, ..Default::default() }, Vec::new())
+    let response = ProduceResponse { responses, node_endpoints, ..Default::default() };
+    Reply { hang_up: appends.hangs_up, ..Reply::new(response, Vec::new()) }
 }
 
 /// Per-topic results so far. Keeps topic ids, since a topic may be deleted during the wait.
@@ -203,6 +205,8 @@ struct Appends<'a> {
     budget: RequestBudget,
     /// How long throttled tombstones pause the connection.
     delay: Duration,
+    /// Whether the connection closes after the response.
+    hangs_up: bool,
 }
 
 impl<'a> Appends<'a> {
@@ -422,8 +426,10 @@ impl<'a> Appends<'a> {
         let Verdict { validated, findings, budget, .. } = verdict;
         self.budget = budget;
         if validated.is_ok()
-            && let Some(response) = producer_ids::rejection(batch, replica)
+            && let Some(response) = rates::rejection(batch, replica)
         {
+            // Without sequence numbers, a pipelined successor could overtake the retry.
+            self.hangs_up |= BatchHeader::parse(batch.records).is_ok_and(|it| !it.has_producer());
             return Attempt::Done(response);
         }
         let Some(check) = SchemaCheck::new(batch) else {

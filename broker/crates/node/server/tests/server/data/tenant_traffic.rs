@@ -8,7 +8,7 @@ use barnabas_net::ListenerRole;
 use barnabas_records::BatchOptions;
 use barnabas_runtime::backpressure;
 use barnabas_server::access::Principal;
-use barnabas_wire::api::{FetchRequest, MetadataRequest, ProduceRequest};
+use barnabas_wire::api::{FetchRequest, MetadataRequest, ProduceRequest, ProduceResponse};
 use barnabas_wire::{ErrorCode, encode_request};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -92,7 +92,7 @@ async fn series_start_at_zero_and_end_with_tenant() {
         assert!(early.is_served().await && values().is_empty());
         assert!(early.0.principal().is_none(), "no request memory is set aside without tenants");
         set_limits(&server, &[]).await;
-        assert_eq!(values(), [true; 12]);
+        assert_eq!(values(), [true; 13]);
         assert!(early.is_served().await);
         set_limits(&server, &[(Limit::Topics, 1)]).await;
         assert_eq!(metric(&server, "connections"), 1.0);
@@ -122,14 +122,36 @@ async fn users_share_produce_rate() {
 }
 
 #[tokio::test]
+async fn user_far_above_produce_rate_must_retry_while_others_write() {
+    let server = start(&[(Limit::SharedProducerByteRate, 1_000)]).await;
+    let (bulk, small) = (connect_as(&server, "shop.a"), produce(0, records(&server, 1)));
+    let result = |response: ProduceResponse| {
+        let partition = &response.responses[0].partition_responses[0];
+        (partition.error_code, partition.base_offset, response.throttle_time_ms)
+    };
+    let large = produce(0, records(&server, 900_000));
+    assert_eq!(result(bulk.call(9, &large).await), (ErrorCode::NONE, 0, 20_000));
+    assert_eq!(result(bulk.call(9, &small).await), (ErrorCode::NOT_ENOUGH_REPLICAS, -1, 20_000));
+    assert_eq!(rejections(&server, "sharedProducerByteRate"), 1.0);
+    let idempotent = produce(0, batch(requests::idempotent(7, 0), server.now_ms(), &[b"v"]));
+    for (request, closes) in [(&small, true), (&idempotent, false)] {
+        assert_eq!(bulk.start(9, request).await.unwrap().close_connection, closes);
+    }
+    let quiet = connect_as(&server, "shop.b");
+    assert_eq!(result(quiet.call(9, &small).await), (ErrorCode::NONE, 1, 0));
+}
+
+#[tokio::test]
 async fn users_share_fetch_rate() {
     let server = start(&[(Limit::SharedConsumerByteRate, 10)]).await;
     server.connect().await.produce(0, records(&server, 200)).await;
     let request = fetch(&[(0, 0)], 1, 0);
     let first = server.connect().await.call(13, &request).await;
     assert_eq!((first.responses.len(), first.throttle_time_ms), (1, 0));
-    let second = connect_as(&server, "shop.b").call(13, &request).await;
-    assert!(second.responses.is_empty() && second.throttle_time_ms > 0, "{second:?}");
+    let other = connect_as(&server, "shop.b");
+    assert_eq!(other.call(13, &request).await.responses.len(), 1, "each user has a share");
+    let third = other.call(13, &request).await;
+    assert!(third.responses.is_empty() && third.throttle_time_ms > 0, "{third:?}");
 }
 
 #[tokio::test]
@@ -224,8 +246,10 @@ async fn pipelined_produce_above_rate_pauses_connection() {
 #[tokio::test]
 async fn new_connection_above_rate_waits_for_response_but_loses_nothing() {
     let server = start(&[(Limit::SharedProducerByteRate, 1)]).await;
-    connect_as(&server, "shop.a").call(9, &produce(1, records(&server, 100))).await;
-    let (late, request) = (connect_as(&server, "shop.b"), produce(1, records(&server, 1)));
+    for user in ["shop.a", "ANONYMOUS"] {
+        connect_as(&server, user).call(9, &produce(1, records(&server, 100))).await;
+    }
+    let (late, request) = (connect_as(&server, "shop.a"), produce(1, records(&server, 1)));
     let started = tokio::time::Instant::now();
     let delayed = late.start(9, &request);
     assert_eq!(connect_as(&server, "shop.c").is_served().now_or_never(), Some(true));

@@ -1,5 +1,4 @@
-//! A tenant's `producerIdRate`. Clients can invent producer ids, so throttling InitProducerId does
-//! not bound the producer state of partitions (KIP-936).
+//! Rejects batches for the rates of a tenant that throttling alone cannot enforce.
 
 use barnabas_metadata::tenant::Limit;
 use barnabas_partitions::Replica;
@@ -9,8 +8,33 @@ use barnabas_wire::api::produce::PartitionProduceResponse;
 use super::validation::BatchValidation;
 use super::{RETRY, not_appended};
 
-/// Rejects the batch of a new producer if its tenant has reached the limit.
+/// The response to a batch that its producer has to send again.
 pub(super) fn rejection(
+    batch: &BatchValidation<'_>,
+    replica: &Replica,
+) -> Option<PartitionProduceResponse> {
+    over_byte_rate(batch, replica).or_else(|| over_id_rate(batch, replica))
+}
+
+/// Muting slows down neither new connections nor any number of them.
+fn over_byte_rate(
+    batch: &BatchValidation<'_>,
+    replica: &Replica,
+) -> Option<PartitionProduceResponse> {
+    if !batch.ctx.is_over_rate || !replica.inspect(barnabas_replication::Partition::is_leader) {
+        return None;
+    }
+    let message = format!(
+        "Tenant {} is far above its sharedProducerByteRate on this broker. Send less, or raise \
+         the limit.",
+        batch.ctx.principal.tenant()?
+    );
+    Some(not_appended(batch, replica, RETRY, &message))
+}
+
+/// Clients can invent producer ids, so throttling InitProducerId does not bound the producer state
+/// of partitions (KIP-936).
+fn over_id_rate(
     batch: &BatchValidation<'_>,
     replica: &Replica,
 ) -> Option<PartitionProduceResponse> {
