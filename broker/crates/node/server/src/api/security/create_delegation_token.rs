@@ -43,15 +43,28 @@ fn check(ctx: &RequestContext, owner: &TokenPrincipal) -> Result<(), ErrorCode> 
     {
         return Err(ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED);
     }
-    // A token has no groups, so it would escape a tenant that does not name its owner.
-    let (image, user) = (ctx.node().cluster.image.load(), ctx.principal.name());
-    if owner == ctx.principal.to_string()
-        && image.tenants.of_principal(user, &[]).is_none()
-        && image.tenants.of_principal(user, ctx.principal.groups()).is_some()
-    {
+    if may_escape_tenant(ctx, &owner) {
         return Err(ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED);
     }
     Ok(())
+}
+
+/// A token has no groups, so it would escape a tenant that does not name its owner. Only the
+/// requester's groups are known. Another owner may be in any group of its OAuth provider.
+fn may_escape_tenant(ctx: &RequestContext, owner: &str) -> bool {
+    let tenants = &ctx.node().cluster.image.load().tenants;
+    let Some(user) = owner.strip_prefix("User:") else { return false };
+    if tenants.of_principal(user, &[]).is_some() {
+        return false;
+    }
+    if user == ctx.principal.name() {
+        return tenants.of_principal(user, ctx.principal.groups()).is_some();
+    }
+    let provider = user.strip_prefix("oauth:").and_then(|name| name.split_once(':'));
+    provider.is_some_and(|(provider, _)| {
+        let groups = format!("Group:oauth:{provider}:");
+        tenants.iter().flat_map(|it| &it.principals).any(|it| it.starts_with(&groups))
+    })
 }
 
 fn reject(

@@ -113,7 +113,7 @@ async fn creating_token_for_another_user_requires_acl() {
 
 #[tokio::test]
 async fn rejects_token_that_would_escape_tenant() {
-    let (broker, _) = start().await;
+    let (broker, grants) = start().await;
     let principals = ["Group:oauth:idp:shop", "User:bob"].map(String::from).into();
     broker
         .commit(&[Tenant { name: "shop".into(), principals, ..Tenant::default() }.record()])
@@ -125,6 +125,15 @@ async fn rejects_token_that_would_escape_tenant() {
     ] {
         let principal = Principal::user(user).with_groups([format!("oauth:idp:{group}")]);
         assert_eq!(call(&broker, &principal, 3, &token_for(user)).await.error_code, expected);
+    }
+    for (owner, expected) in [
+        ("User:oauth:idp:eve", ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED),
+        ("User:oauth:other:eve", ErrorCode::NONE),
+        ("User:eve", ErrorCode::NONE),
+    ] {
+        grants.set(&[("User:ann", Operation::CreateTokens, owner)]);
+        let request = token_for(owner.strip_prefix("User:").unwrap());
+        assert_eq!(call(&broker, &Principal::user("ann"), 3, &request).await.error_code, expected);
     }
 }
 
