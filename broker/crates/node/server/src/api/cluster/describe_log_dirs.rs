@@ -20,14 +20,25 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeLogDirsRequest,
 ) -> DescribeLogDirsResponse {
-    if !ctx.allows(Operation::Describe, Resource::Cluster) {
+    // A tenant has to see what fills its storage.
+    let tenant = ctx.principal.tenant();
+    let tenant = tenant.filter(|_| !ctx.allows_unaudited(Operation::Describe, Resource::Cluster));
+    if tenant.is_none() && !ctx.allows(Operation::Describe, Resource::Cluster) {
         return DescribeLogDirsResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
             ..DescribeLogDirsResponse::default()
         };
     }
     let requested = request.topics.map(partition_filter);
-    let (local, moves) = (replicas.partitions.all(), replicas.partitions.moving());
+    let (mut local, mut moves) = (replicas.partitions.all(), replicas.partitions.moving());
+    if let Some(tenant) = tenant {
+        let image = ctx.node().cluster.image.load();
+        local.retain(|replica| {
+            image.tenants.of_topic(replica.topic()).any(|it| it.name == *tenant)
+                && ctx.allows_unaudited(Operation::Describe, Resource::Topic(replica.topic()))
+        });
+        moves.clear();
+    }
     let mut results = Vec::with_capacity(replicas.partitions.dirs().len());
     for dir in replicas.partitions.dirs() {
         let is_requested = |replica: &Replica| {
@@ -39,7 +50,11 @@ pub(crate) async fn handle(
             .filter(|moving| Arc::ptr_eq(&moving.target, dir) && is_requested(&moving.replica));
         let here = here.map(|replica| (&**replica, current(replicas, replica)));
         let incoming = incoming.map(|moving| (&*moving.replica, future(moving)));
-        results.push(describe(dir, here.chain(incoming).collect()).await);
+        let mut result = describe(dir, here.chain(incoming).collect()).await;
+        if tenant.is_some() {
+            (result.total_bytes, result.usable_bytes) = (-1, -1);
+        }
+        results.push(result);
     }
     results.extend(replicas.partitions.absent_dirs().iter().map(|path| offline_result(path)));
     DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() }
