@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use barnabas_balancer::{Move, Partition, Plan, Reason, Scope};
-use barnabas_client::cluster::ClientError;
+use barnabas_client::cluster::{ClientError, Moves};
 use clap::{Args, Subcommand};
 use futures::FutureExt;
 use serde_json::json;
@@ -115,7 +115,12 @@ pub(crate) async fn run(
     match command {
         PartitionCommand::List { selection, broker, under_replicated, reassignment_json } => {
             let snapshot = Snapshot::take(cluster).await?;
-            list(&snapshot, selection, *broker, *under_replicated, *reassignment_json)
+            let moves = if *under_replicated {
+                Some(cluster.moves(&snapshot.metadata).await)
+            } else {
+                None
+            };
+            list(&snapshot, selection, *broker, moves.as_ref(), *reassignment_json)
         }
         PartitionCommand::Move(command) => command.run(cluster).await,
         PartitionCommand::Moves(watch) => {
@@ -261,17 +266,25 @@ async fn check_min_isr(cluster: &Cluster, topic: &str, factor: usize) -> Result<
     }
 }
 
+/// With `moves`, lists only the under-replicated partitions.
 fn list(
     snapshot: &Snapshot,
     selection: &Selection,
     broker: Option<i32>,
-    only_lagging: bool,
+    moves: Option<&Moves>,
     as_assignment: bool,
 ) -> Result<Report> {
     broker.map(|id| snapshot.check_broker(id)).transpose()?;
     let mut partitions = selection.find(snapshot)?;
     partitions.retain(|it| broker.is_none_or(|id| it.replicas.contains(&id)));
-    partitions.retain(|it| !only_lagging || it.isr.len() < it.replicas.len());
+    if let Some(moves) = moves {
+        let mut lagging = BTreeSet::new();
+        for (name, topic) in &snapshot.metadata.topics {
+            let found = topic.partitions.iter().filter(|it| moves.is_under_replicated(name, it));
+            lagging.extend(found.map(|it| (name, it.partition_index)));
+        }
+        partitions.retain(|it| lagging.contains(&(&it.topic, it.index)));
+    }
     if as_assignment {
         let all = partitions.iter().map(|it| ((it.topic.clone(), it.index), it.replicas.clone()));
         return Ok(Report::default().with_text(reassignment::to_json(&all.collect())));

@@ -7,8 +7,10 @@ mod quorum;
 mod resource;
 
 use std::collections::BTreeMap;
+use std::iter::repeat;
 use std::time::Duration;
 
+use barnabas_client::cluster::Moves;
 use clap::Args;
 use futures::FutureExt;
 use serde_json::json;
@@ -76,16 +78,17 @@ async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32)
 /// Builds the status from the Kafka protocol, waiting up to `wait` for a healthy cluster.
 pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Report> {
     let deadline = Instant::now() + wait;
-    let (metadata, health, note) = loop {
+    let (metadata, moves, health, note) = loop {
         match cluster.metadata(None).await {
             Ok(metadata) => {
+                let moves = cluster.moves(&metadata).await;
                 let mut health = cluster.health(&metadata, None, cause).await;
                 let note =
                     Box::pin(cluster.recheck_sole_broker(&metadata, &mut health, cause)).await;
-                let is_healthy =
-                    health.problems().is_empty() && report(&metadata, &[]).failures.is_empty();
+                let is_healthy = health.problems().is_empty()
+                    && report(&metadata, &moves, &[]).failures.is_empty();
                 if is_healthy || Instant::now() >= deadline {
-                    break (metadata, health, note);
+                    break (metadata, moves, health, note);
                 }
             }
             Err(error) if Instant::now() >= deadline => return Err(error.into()),
@@ -96,7 +99,7 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
     let behind = Box::pin(top::most_lagging_groups(cluster, GROUPS_MAX));
     let (disks, groups) =
         tokio::join!(disks(cluster, &metadata), query_or_warn("consumer lag", behind));
-    let mut report = report(&metadata, &disks);
+    let mut report = report(&metadata, &moves, &disks);
     report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
     report.warnings.extend(note);
     let report = quorum::add_to(report, health.quorum);
@@ -115,19 +118,20 @@ async fn query_or_warn<T>(
 }
 
 /// Builds the health report. A broker that appears only in replica lists is down.
-fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
+fn report(metadata: &Metadata, moves: &Moves, disks: &[(i32, FreeSpace)]) -> Report {
     let mut loads: BTreeMap<i32, BrokerLoad> =
         metadata.brokers.keys().map(|id| (*id, BrokerLoad::default())).collect();
     let (mut partitions, mut behind, mut offline) = (0_usize, 0_usize, 0_usize);
-    for partition in metadata.topics.values().flat_map(|topic| &topic.partitions) {
+    let topics = metadata.topics.iter();
+    for (topic, partition) in topics.flat_map(|(name, it)| repeat(name).zip(&it.partitions)) {
         partitions += 1;
-        behind += usize::from(partition.isr_nodes.len() < partition.replica_nodes.len());
+        behind += usize::from(moves.is_under_replicated(topic, partition));
         offline += usize::from(!metadata.brokers.contains_key(&partition.leader_id));
         for id in &partition.replica_nodes {
             let load = loads.entry(*id).or_default();
             load.replicas += 1;
             load.leads += usize::from(partition.leader_id == *id);
-            load.behind += usize::from(!partition.isr_nodes.contains(id));
+            load.behind += usize::from(moves.is_lagging(topic, partition, *id));
         }
     }
     let columns = &["broker", "address", "leads", "replicas", "behind", "freeGib", "freePercent"];
@@ -150,6 +154,12 @@ fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
     let topics = metadata.topics.len();
     all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
     let mut report = Report::from_table("brokers", brokers).with_table("partitions", all);
+    if moves.count() > 0 {
+        let count = moves.count();
+        report
+            .warnings
+            .push(format!("partitions being moved: {count}: see `barnabas partition moves`"));
+    }
     let problems = [
         ("partitions without a leader", offline, "unavailable until their brokers recover"),
         ("under-replicated partitions", behind, "brokers are down or catching up"),
@@ -163,6 +173,9 @@ fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
 #[cfg(test)]
 mod tests {
     use barnabas_client::PeerAddress;
+    use barnabas_wire::api::list_partition_reassignments::{
+        OngoingPartitionReassignment, OngoingTopicReassignment,
+    };
     use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
     use serde_json::Value;
 
@@ -180,10 +193,14 @@ mod tests {
     }
 
     fn reported(partitions: Vec<MetadataResponsePartition>) -> Report {
+        reported_during(&Moves::default(), partitions)
+    }
+
+    fn reported_during(moves: &Moves, partitions: Vec<MetadataResponsePartition>) -> Report {
         let topic = MetadataResponseTopic { partitions, ..MetadataResponseTopic::default() };
         let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
         let (brokers, topics) = ([(1, broker)].into(), [("t".to_owned(), topic)].into());
-        report(&Metadata { brokers, topics, ..Metadata::default() }, &[])
+        report(&Metadata { brokers, topics, ..Metadata::default() }, moves, &[])
     }
 
     #[test]
@@ -199,6 +216,21 @@ mod tests {
         assert_eq!(shown["partitions"], json!([all]));
         let codes: Vec<u8> = report.failures.iter().map(Error::exit_code).collect();
         assert_eq!(codes, [3, 3]);
+    }
+
+    #[test]
+    fn replica_that_is_being_added_is_no_failure_while_its_broker_is_up() {
+        let adding =
+            OngoingPartitionReassignment { adding_replicas: vec![2], ..Default::default() };
+        let topic = OngoingTopicReassignment { name: "t".to_owned(), partitions: vec![adding] };
+        let mut metadata = Metadata::default();
+        let stuck = Moves::new(vec![topic.clone()], &metadata);
+        assert_eq!(reported_during(&stuck, vec![partition(1, &[1])]).failures.len(), 1);
+        metadata.brokers.insert(2, PeerAddress { id: 2, host: "b".to_owned(), port: 9092 });
+        let moves = Moves::new(vec![topic], &metadata);
+        let report = reported_during(&moves, vec![partition(1, &[1])]);
+        assert!(report.failures.is_empty() && report.warnings[0].contains("being moved: 1"));
+        assert_eq!(reported_during(&moves, vec![partition(1, &[2])]).failures.len(), 1);
     }
 
     #[test]

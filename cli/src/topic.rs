@@ -163,10 +163,12 @@ pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Rep
 
 async fn list(cluster: &Cluster, internal: bool) -> Result<Report> {
     let metadata = cluster.metadata(None).await?;
+    let moves = cluster.moves(&metadata).await;
     let mut table = Table::new(&["name", "partitions", "replicas", "underReplicated"]);
     for (name, topic) in &metadata.topics {
         if internal || !topic.is_internal {
-            let (replicas, behind) = (replicas(topic), under_replicated(topic));
+            let behind = topic.partitions.iter().filter(|it| moves.is_under_replicated(name, it));
+            let (replicas, behind) = (replicas(topic), behind.count());
             table.push([
                 json!(name),
                 json!(topic.partitions.len()),
@@ -180,11 +182,6 @@ async fn list(cluster: &Cluster, internal: bool) -> Result<Report> {
 
 fn replicas(topic: &MetadataResponseTopic) -> usize {
     topic.partitions.first().map_or(0, |first| first.replica_nodes.len())
-}
-
-fn under_replicated(topic: &MetadataResponseTopic) -> usize {
-    let partitions = topic.partitions.iter();
-    partitions.filter(|it| it.isr_nodes.len() < it.replica_nodes.len()).count()
 }
 
 pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {

@@ -1,6 +1,6 @@
 //! `kafka-topics.sh`.
 
-use barnabas_client::cluster::retry;
+use barnabas_client::cluster::{Moves, retry};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
 use clap::{ArgGroup, Args};
@@ -91,11 +91,14 @@ impl Topics {
             let report = delegate(&cluster, &command, &self.options(), names).await?;
             return on_success(report, String::new());
         }
-        let mut text = String::new();
+        let (mut text, mut moves) = (String::new(), Moves::default());
+        if self.under_replicated_partitions {
+            moves = cluster.moves(&metadata).await;
+        }
         let topics = metadata.topics.iter();
         for (name, topic) in topics.filter(|(_, it)| !(it.is_internal && self.exclude_internal)) {
             text += &if self.describe {
-                description(self, &cluster, name, topic).await?
+                description(self, &cluster, &moves, name, topic).await?
             } else {
                 printable(name) + "\n"
             };
@@ -125,10 +128,10 @@ impl Topics {
             || self.at_min_isr_partitions
     }
 
-    fn shows(&self, partition: &MetadataResponsePartition, min_isr: usize) -> bool {
+    fn shows(&self, partition: &MetadataResponsePartition, min_isr: usize, lags: bool) -> bool {
         let (in_sync, is_offline) = (partition.isr_nodes.len(), partition.leader_id < 0);
         !self.has_filter()
-            || (self.under_replicated_partitions && in_sync < partition.replica_nodes.len())
+            || (self.under_replicated_partitions && lags)
             || (self.unavailable_partitions && is_offline)
             || (self.under_min_isr_partitions && (is_offline || in_sync < min_isr))
             || (self.at_min_isr_partitions && in_sync == min_isr)
@@ -157,6 +160,7 @@ pub(super) fn topic_name(text: &str) -> std::result::Result<String, &'static str
 async fn description(
     tool: &Topics,
     cluster: &Cluster,
+    moves: &Moves,
     name: &str,
     topic: &MetadataResponseTopic,
 ) -> Result<String> {
@@ -169,6 +173,7 @@ async fn description(
         .filter(|config| config.config_source != DEFAULT_CONFIG)
         .map(|config| format!("{}={}", config.name, config.value.unwrap_or_default()))
         .collect();
+    let lags = |partition| moves.is_under_replicated(name, partition);
     let name = printable(name);
     let mut text = format!(
         "Topic: {name}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n",
@@ -181,7 +186,7 @@ async fn description(
         text.clear();
     }
     let list = |ids: &[i32]| ids.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
-    for partition in topic.partitions.iter().filter(|it| tool.shows(it, min_isr)) {
+    for partition in topic.partitions.iter().filter(|it| tool.shows(it, min_isr, lags(*it))) {
         let leader = partition.leader_id;
         text += &format!(
             "\tTopic: {name}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\n",

@@ -30,7 +30,10 @@ struct Entry {
 
 pub(crate) fn from_json(text: &str) -> Result<Assignment, String> {
     let document: Document = serde_json::from_str(text).map_err(|error| {
-        format!("{error}: expected one document, as from `partition list --reassignment-json`")
+        format!(
+            "{error}: expected one document, as from `partition list --reassignment-json`. Of the \
+             output of `kafka-reassign-partitions.sh --generate`, keep only the proposed line"
+        )
     })?;
     if document.version.is_some_and(|version| version != 1) {
         return Err("unsupported version: expected 1".to_owned());

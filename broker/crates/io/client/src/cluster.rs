@@ -17,6 +17,7 @@ mod health;
 pub mod link_wire;
 mod links;
 mod metadata;
+mod moves;
 mod offsets;
 mod partitioner;
 mod produce;
@@ -49,6 +50,7 @@ pub use group_admin::{
 };
 pub use health::{Health, Quorum};
 pub use metadata::{Metadata, PROBE_TOPIC, Partition, metadata_request};
+pub use moves::{Moves, is_lagging};
 pub use offsets::{EARLIEST, Isolation, LATEST};
 pub use partitioner::Partitioner;
 pub use produce::Appended;

@@ -167,9 +167,8 @@ impl Partition {
         Some(self.end?.saturating_sub(self.start?).max(0))
     }
 
-    /// A replica that is still being added is not expected to be in sync.
     pub(crate) fn is_lagging(&self, broker: i32) -> bool {
-        !self.isr.contains(&broker) && !self.adding.contains(&broker)
+        barnabas_client::cluster::is_lagging(broker, &self.isr, &self.adding)
     }
 
     /// Excludes replicas that are being added, as Kafka's `UnderReplicatedPartitions` does.

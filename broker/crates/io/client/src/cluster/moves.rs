@@ -1,0 +1,67 @@
+//! Tells replicas that lag from those that a reassignment is still copying (KIP-352).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use barnabas_wire::api::list_partition_reassignments::OngoingTopicReassignment;
+use barnabas_wire::api::metadata::MetadataResponsePartition;
+use tokio::time::timeout;
+
+use super::{Client, Metadata};
+
+/// Short, because an unhealthy cluster may have no controller.
+const LIST_TIMEOUT_MS: u16 = 2_000;
+
+/// Whether a replica should be in sync, but is not.
+pub fn is_lagging(broker: i32, isr: &[i32], adding: &[i32]) -> bool {
+    !isr.contains(&broker) && !adding.contains(&broker)
+}
+
+/// The replicas that reassignments are adding, by topic and partition.
+#[derive(Clone, Debug, Default)]
+pub struct Moves(BTreeMap<String, BTreeMap<i32, Vec<i32>>>);
+
+impl Moves {
+    /// Indexes a ListPartitionReassignments response. A replica on a broker that is down lags,
+    /// because its move cannot finish.
+    pub fn new(topics: Vec<OngoingTopicReassignment>, metadata: &Metadata) -> Self {
+        let adding = |mut topic: OngoingTopicReassignment| {
+            for partition in &mut topic.partitions {
+                partition.adding_replicas.retain(|id| metadata.brokers.contains_key(id));
+            }
+            let partitions = topic.partitions.into_iter();
+            (topic.name, partitions.map(|it| (it.partition_index, it.adding_replicas)).collect())
+        };
+        Self(topics.into_iter().map(adding).collect())
+    }
+
+    /// The number of partitions that are being moved.
+    pub fn count(&self) -> usize {
+        self.0.values().map(BTreeMap::len).sum()
+    }
+
+    /// See [`is_lagging`].
+    pub fn is_lagging(&self, topic: &str, partition: &MetadataResponsePartition, id: i32) -> bool {
+        let adding = self.0.get(topic).and_then(|it| it.get(&partition.partition_index));
+        is_lagging(id, &partition.isr_nodes, adding.map_or(&[], Vec::as_slice))
+    }
+
+    /// Whether any replica of the partition lags.
+    pub fn is_under_replicated(&self, topic: &str, partition: &MetadataResponsePartition) -> bool {
+        partition.replica_nodes.iter().any(|id| self.is_lagging(topic, partition, *id))
+    }
+}
+
+impl Client {
+    /// The moves that may explain replicas outside the ISR. Empty if there are no such replicas, or
+    /// if the moves cannot be listed.
+    pub async fn moves(&self, metadata: &Metadata) -> Moves {
+        let mut partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
+        if partitions.all(|it| it.isr_nodes.len() >= it.replica_nodes.len()) {
+            return Moves::default();
+        }
+        let list = Box::pin(self.reassignments(None, LIST_TIMEOUT_MS.into()));
+        let listed = timeout(Duration::from_millis(LIST_TIMEOUT_MS.into()), list).await;
+        Moves::new(listed.ok().and_then(Result::ok).unwrap_or_default(), metadata)
+    }
+}
