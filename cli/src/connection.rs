@@ -41,7 +41,6 @@ pub(crate) struct ConnectionArguments {
     /// Profile to load from ~/.config/barnabas/NAME.properties. The `default` profile is used if no
     /// connection is specified (env: BARNABAS_PROFILE).
     #[arg(long, global = true, value_name = "NAME")]
-    #[arg(conflicts_with = "properties")]
     profile: Option<String>,
     /// Schema registry URL (default: schema.registry.url in the client properties, or the
     /// KafkaCluster's registry; env: BARNABAS_REGISTRY).
@@ -81,6 +80,20 @@ impl ConnectionArguments {
         properties: Option<PathBuf>,
     ) -> Self {
         Self { properties, profile, ..Self::default() }
+    }
+
+    /// Rejects flags that select different clusters. clap's `conflicts_with` misses global flags on
+    /// different sides of a subcommand.
+    pub(crate) fn check(&self) -> Result<()> {
+        let profile = self.profile.as_ref().map(|_| "--profile");
+        let properties = self.properties.as_ref().map(|_| "--properties");
+        let direct = self.bootstrap.first().map(|_| "--bootstrap").or(profile).or(properties);
+        match direct.zip(self.kubernetes.first_flag()).or(profile.zip(properties)) {
+            Some((one, other)) => Err(Error::Usage(format!(
+                "'{one}' cannot be used with '{other}': each selects a cluster, so remove one"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Returns the Kubernetes flags if the connection goes through Kubernetes.
@@ -379,6 +392,25 @@ mod tests {
         let resolved = option.or_env(variable);
         assert_eq!(resolved.registry, None);
         assert_eq!((resolved.bootstrap, resolved.profile), (vec!["c:3".to_owned()], None));
+    }
+
+    #[test]
+    fn rejects_two_clusters_wherever_their_flags_stand() {
+        let check = |line: String| {
+            let command = ConnectionArguments::augment_args(Command::new("barnabas"));
+            let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            from_partial(command.subcommand(Command::new("status")), &words).check()
+        };
+        let kubernetes = ["-c a", "-n a", "--context a", "--kubeconfig a", "--user a"];
+        let direct = ["-b a:1", "--profile a", "--properties a"];
+        let pairs = direct.into_iter().flat_map(|one| kubernetes.map(|other| (one, other)));
+        for (one, other) in pairs.chain([("--profile a", "--properties a")]) {
+            for line in [format!("{one} status {other}"), format!("{other} status {one}")] {
+                assert_eq!(check(line).unwrap_err().exit_code(), 2, "{one} {other}");
+            }
+        }
+        check("-b a:1 status --profile a".to_owned()).unwrap();
+        check("-n a status --user a".to_owned()).unwrap();
     }
 
     #[test]

@@ -29,6 +29,7 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
+use barnabas_crds::cluster::ListenerAuthenticationType;
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -65,24 +66,19 @@ static CURRENT_CONTEXT: OnceLock<Option<String>> = OnceLock::new();
 pub(crate) struct KubernetesArguments {
     /// KafkaCluster name. Optional if the namespace has only one.
     #[arg(short, long, global = true, value_name = "NAME")]
-    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     cluster: Option<String>,
     /// Kubernetes namespace (default: the context's namespace).
     #[arg(short, long, global = true, value_name = "NAME")]
-    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     namespace: Option<String>,
     /// Kubeconfig context to use (default: the current context).
     #[arg(long, global = true, value_name = "NAME")]
-    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     context: Option<String>,
     /// Path to the kubeconfig file (default: $KUBECONFIG or ~/.kube/config).
     #[arg(long, global = true, value_name = "FILE")]
-    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     kubeconfig: Option<PathBuf>,
     /// KafkaUser to authenticate as, using its Secret. If the cluster requires authentication and
     /// has only one KafkaUser, that user is the default.
     #[arg(long = "user", global = true, value_name = "NAME")]
-    #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     kafka_user: Option<String>,
 }
 
@@ -96,8 +92,19 @@ pub(crate) struct ResolvedConnection {
 impl KubernetesArguments {
     /// Whether any Kubernetes flag is set.
     pub(crate) fn is_any_set(&self) -> bool {
-        let all = [&self.cluster, &self.namespace, &self.context, &self.kafka_user];
-        all.into_iter().any(Option::is_some) || self.kubeconfig.is_some()
+        self.first_flag().is_some()
+    }
+
+    /// The first Kubernetes flag that is set.
+    pub(crate) fn first_flag(&self) -> Option<&'static str> {
+        let flags = [
+            self.cluster.as_ref().map(|_| "--cluster"),
+            self.namespace.as_ref().map(|_| "--namespace"),
+            self.context.as_ref().map(|_| "--context"),
+            self.kubeconfig.as_ref().map(|_| "--kubeconfig"),
+            self.kafka_user.as_ref().map(|_| "--user"),
+        ];
+        flags.into_iter().flatten().next()
     }
 
     /// Returns the flags with the context and namespace that were used, so that they outlast a
@@ -351,14 +358,15 @@ async fn login(
 ) -> Result<(Properties, u16)> {
     let properties = login_properties(namespace, user).await?;
     let authentication = match properties.get("sasl.mechanism") {
-        None => "tls".to_owned(),
-        Some("OAUTHBEARER") => "service-account".to_owned(),
-        Some(mechanism) => mechanism.to_ascii_lowercase(),
+        None => ListenerAuthenticationType::Tls,
+        Some("OAUTHBEARER") => ListenerAuthenticationType::ServiceAccount,
+        Some("SCRAM-SHA-256") => ListenerAuthenticationType::ScramSha256,
+        Some(_) => ListenerAuthenticationType::ScramSha512,
     };
-    let port = port_for(&cluster.data, &authentication).ok_or_else(|| {
+    let port = port_for(&cluster.data, authentication).ok_or_else(|| {
         let name = cluster.name_any();
         let text = format!("{name} has no listener for {user}: add one with authentication: ");
-        Error::NotFound(format!("{text}{{type: {authentication}}}"))
+        Error::NotFound(format!("{text}{{type: {}}}", authentication.name()))
     })?;
     Ok((properties, port))
 }

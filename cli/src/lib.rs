@@ -167,6 +167,7 @@ fn is_broken_pipe(error: &Error) -> bool {
 }
 
 async fn execute(arguments: &Arguments) -> Result<Report> {
+    arguments.connection.check()?;
     let cluster = async || arguments.connection.cluster().await;
     let registry_if = async |is_needed: bool| {
         if is_needed { arguments.connection.registry().await.map(Some) } else { Ok(None) }
@@ -253,7 +254,9 @@ fn version() -> Report {
 
 /// Fetches resource names from the cluster selected by a partial command line.
 async fn fetch_names(words: &[String], names: Names) -> Result<Vec<String>> {
-    let cluster = connection::from_partial(Arguments::command(), words).cluster().await?;
+    let connection = connection::from_partial(Arguments::command(), words);
+    connection.check()?;
+    let cluster = connection.cluster().await?;
     match names {
         Names::Topics => Ok(cluster.metadata(None).await?.topics.into_keys().collect()),
         Names::Tenants => {

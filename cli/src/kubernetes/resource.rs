@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use barnabas_crds::cluster::ListenerAuthenticationType;
 use serde_json::Value;
 
 /// The default listener type, for clients inside Kubernetes.
@@ -17,12 +18,13 @@ pub(super) fn open_port(cluster: &Value) -> Option<u16> {
     port(items(&cluster["spec"]["listeners"]).find(is_open)?)
 }
 
-/// Returns the port of the first listener with this authentication type. Prefers `internal`
+/// Returns the port of the first listener that accepts this type of credential. Prefers `internal`
 /// listeners, because the other types advertise external addresses.
-pub(super) fn port_for(cluster: &Value, authentication: &str) -> Option<u16> {
-    let listeners = items(&cluster["spec"]["listeners"]);
-    let matching =
-        listeners.filter(|listener| listener["authentication"]["type"] == authentication);
+pub(super) fn port_for(cluster: &Value, authentication: ListenerAuthenticationType) -> Option<u16> {
+    let matching = authentication.accepted_by().iter().flat_map(|type_| {
+        let listeners = items(&cluster["spec"]["listeners"]);
+        listeners.filter(|listener| listener["authentication"]["type"] == type_.name())
+    });
     let is_outside = |listener: &Value| listener["type"].as_str().unwrap_or(INTERNAL) != INTERNAL;
     port(matching.min_by_key(|listener| is_outside(listener))?)
 }
@@ -192,8 +194,10 @@ mod tests {
             {"port": 9095, "authentication": {"type": "scram-sha-512"}, "type": "internal"},
             {"port": 9096, "authentication": {"type": "tls"}, "type": "nodePort"},
         ]}});
-        assert_eq!(port_for(&cluster, "scram-sha-512"), Some(9094));
-        assert_eq!(port_for(&cluster, "tls"), Some(9096));
-        assert_eq!(port_for(&cluster, "scram-sha-256"), None);
+        let port = |authentication| port_for(&cluster, authentication);
+        assert_eq!(port(ListenerAuthenticationType::ScramSha512), Some(9094));
+        assert_eq!(port(ListenerAuthenticationType::ScramSha256), Some(9094), "after a rotation");
+        assert_eq!(port(ListenerAuthenticationType::Tls), Some(9096));
+        assert_eq!(port(ListenerAuthenticationType::ServiceAccount), None);
     }
 }

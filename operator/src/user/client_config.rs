@@ -56,8 +56,7 @@ impl From<AuthenticationType> for LoginMethod<'_> {
     }
 }
 
-/// The listeners that accept a user's credentials, the preferred one first. Listeners for passwords
-/// accept both SCRAM mechanisms.
+/// The listeners that accept a user's credentials, the preferred one first.
 fn listeners<'a>(cluster: &'a ClusterView, method: LoginMethod<'_>) -> Vec<&'a Listener> {
     let mut all: Vec<&Listener> = cluster.listeners().iter().collect();
     all.retain(|listener| rank(listener, method).is_some());
@@ -84,13 +83,14 @@ fn provider(listener: &Listener) -> Option<&str> {
 
 fn accepted_by(type_: AuthenticationType) -> &'static [ListenerAuthenticationType] {
     use ListenerAuthenticationType::{Oauth, ScramSha256, ScramSha512, ServiceAccount, Tls};
-    match type_ {
-        AuthenticationType::ScramSha512 => &[ScramSha512, ScramSha256],
-        AuthenticationType::ScramSha256 => &[ScramSha256, ScramSha512],
-        AuthenticationType::Tls | AuthenticationType::TlsExternal => &[Tls],
-        AuthenticationType::ServiceAccount => &[ServiceAccount],
-        AuthenticationType::Oauth | AuthenticationType::OauthGroup => &[Oauth],
-    }
+    let credential = match type_ {
+        AuthenticationType::ScramSha512 => ScramSha512,
+        AuthenticationType::ScramSha256 => ScramSha256,
+        AuthenticationType::Tls | AuthenticationType::TlsExternal => Tls,
+        AuthenticationType::ServiceAccount => ServiceAccount,
+        AuthenticationType::Oauth | AuthenticationType::OauthGroup => Oauth,
+    };
+    credential.accepted_by()
 }
 
 /// The listener that a user's Secret points to.

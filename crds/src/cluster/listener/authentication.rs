@@ -75,6 +75,19 @@ impl ListenerAuthentication {
 }
 
 impl ListenerAuthenticationType {
+    /// The listener types that accept a credential of this type, the preferred one first. A
+    /// password rotation changes the SCRAM mechanism, so listeners for passwords accept both.
+    #[must_use]
+    pub fn accepted_by(self) -> &'static [Self] {
+        match self {
+            Self::ScramSha512 => &[Self::ScramSha512, Self::ScramSha256],
+            Self::ScramSha256 => &[Self::ScramSha256, Self::ScramSha512],
+            Self::Tls => &[Self::Tls],
+            Self::ServiceAccount => &[Self::ServiceAccount],
+            Self::Oauth => &[Self::Oauth],
+        }
+    }
+
     /// The value as written in a spec.
     #[must_use]
     pub fn name(self) -> &'static str {
