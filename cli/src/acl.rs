@@ -176,6 +176,17 @@ pub(crate) async fn create(
     dry_run: bool,
 ) -> Result<Report> {
     let mut changes = Changes::new(done, dry_run);
+    add(cluster, acls, dry_run, &mut changes).await?;
+    Ok(changes.report())
+}
+
+/// Creates ACLs, and adds their results and undo commands to `changes`.
+pub(crate) async fn add(
+    cluster: &Cluster,
+    acls: &[Acl],
+    dry_run: bool,
+    changes: &mut Changes,
+) -> Result<()> {
     let mut new = Vec::new();
     for acl in acls {
         check_host(cluster, &acl.host).await?;
@@ -189,7 +200,7 @@ pub(crate) async fn create(
         }
     }
     if dry_run {
-        return Ok(changes.report());
+        return Ok(());
     }
     let creations = acls.iter().map(Acl::creation).collect();
     for (acl, result) in acls.iter().zip(cluster.create_acls(creations).await?) {
@@ -199,7 +210,7 @@ pub(crate) async fn create(
         }
         changes.record(&acl.to_string(), created.map_err(Error::from));
     }
-    Ok(changes.report())
+    Ok(())
 }
 
 /// Rejects a host that the cluster would store but never match.

@@ -1,6 +1,7 @@
 //! `barnabas tenant`: the tenants that the brokers enforce.
 
 mod definition;
+mod grant;
 #[cfg(test)]
 mod tests;
 pub(crate) mod usage;
@@ -19,6 +20,7 @@ use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use self::definition::{Alteration, Definition, rules, shown_prefixes, with_definition};
+use crate::acl;
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
@@ -46,7 +48,7 @@ pub(crate) enum TenantCommand {
         #[arg(value_name = "TENANT")]
         name: String,
     },
-    /// Create a tenant. It grants no access; ACLs do.
+    /// Create a tenant. Without --grant, it grants no access; ACLs do.
     ///
     /// The first tenant raises `barnabas.extensions.version`. Lower it again before you run Apache
     /// Kafka or an earlier release in the cluster.
@@ -55,6 +57,9 @@ pub(crate) enum TenantCommand {
         name: String,
         #[command(flatten)]
         definition: Definition,
+        /// Also create ACLs that allow the principals everything under the prefixes.
+        #[arg(long)]
+        grant: bool,
         /// Print the change without applying it.
         #[arg(long)]
         dry_run: bool,
@@ -97,9 +102,9 @@ pub(crate) async fn run(
     match command {
         TenantCommand::List => Ok(listing(summary(&cluster.tenants().await?))),
         TenantCommand::Describe { name } => Ok(describe(find(&cluster.tenants().await?, name)?)),
-        TenantCommand::Create { name, definition, dry_run } => {
+        TenantCommand::Create { name, definition, grant, dry_run } => {
             let empty = Tenant { name: name.as_str().into(), ..Tenant::default() };
-            Box::pin(create(cluster, &definition.add_to(empty)?, *dry_run)).await
+            Box::pin(create(cluster, &definition.add_to(empty)?, *grant, *dry_run)).await
         }
         TenantCommand::Alter { name, alteration, dry_run } => {
             Box::pin(alter(cluster, name, alteration, *dry_run)).await
@@ -163,25 +168,38 @@ fn describe(tenant: &Tenant) -> Report {
     report.with_table("limits", limits).with_table("rules", policy)
 }
 
-async fn create(cluster: &Cluster, tenant: &Tenant, dry_run: bool) -> Result<Report> {
+async fn create(cluster: &Cluster, tenant: &Tenant, grants: bool, dry_run: bool) -> Result<Report> {
     let (name, all) = (&*tenant.name, cluster.tenants().await?);
     if all.iter().any(|it| it.name == tenant.name) {
         let text = format!("tenant {name} already exists: use `barnabas tenant alter`");
         return Err(Error::Failed(text));
     }
-    let notes = pitfalls(tenant, &all, &live_brokers(cluster).await?);
-    let mut changes = Changes::new("created", dry_run);
-    changes.undo(Undo::new("tenant delete").argument(name));
-    if note_extensions_level(cluster, "tenant", &mut changes).await? {
-        changes.undo(Undo::new("feature downgrade").argument(format!("{EXTENSIONS_FEATURE}=0")));
+    let acls = if grants { grant::acls(tenant, &all)? } else { Vec::new() };
+    // Fails without an authorizer, before anything has changed.
+    let rehearsal = acl::create(cluster, &acls, "allowed", true).await?;
+    if let Some(error) = rehearsal.failures.into_iter().next() {
+        return Err(error);
     }
+    let mut notes = pitfalls(tenant, &all, &live_brokers(cluster).await?);
+    notes.extend(grant::open_ended(tenant).filter(|_| grants));
+    let mut changes = Changes::new("created", dry_run);
+    let raises_level = note_extensions_level(cluster, "tenant", &mut changes).await?;
     if !dry_run {
         cluster.create_tenant(tenant).await.map_err(explain_old_controller)?;
         await_visible(cluster, name, Some(tenant)).await;
     }
-    changes.note(NO_ACCESS.to_owned());
     notes.into_iter().for_each(|note| changes.note(note));
     changes.record(name, Ok(()));
+    if !grants {
+        changes.note(NO_ACCESS.to_owned());
+    } else if let Err(error) = acl::add(cluster, &acls, dry_run, &mut changes).await {
+        changes.record(name, Err(error));
+    }
+    // The undo revokes the ACLs before it lifts the limits.
+    changes.undo(Undo::new("tenant delete").argument(name));
+    if raises_level {
+        changes.undo(Undo::new("feature downgrade").argument(format!("{EXTENSIONS_FEATURE}=0")));
+    }
     Ok(changes.report())
 }
 
@@ -233,7 +251,10 @@ async fn alter(
         changes.skip(name, "unchanged");
         return Ok(changes.report());
     }
-    let notes = pitfalls(&new, &all, &live_brokers(cluster).await?);
+    let mut notes = pitfalls(&new, &all, &live_brokers(cluster).await?);
+    for used in Box::pin(cluster.tenant_usage(Some(name))).await.unwrap_or_default() {
+        notes.extend(usage::warnings(&new, &used));
+    }
     if !dry_run {
         cluster.replace_tenant(old, &new).await?;
         await_visible(cluster, name, Some(&new)).await;
@@ -302,6 +323,8 @@ fn pitfalls(tenant: &Tenant, all: &[Tenant], live_brokers: &[i32]) -> Vec<String
             shared.map(|it| format!("{it} is also in {name}, and counts only for {first}")),
         );
     }
+    let overlaps = grant::overlaps(tenant, all).into_iter();
+    notes.extend(overlaps.map(|it| format!("{it}: the limits of both apply to common names")));
     for limit in tenant.limits.keys() {
         let (members, flag) = match limit {
             Limit::Groups | Limit::TransactionalIds => (&tenant.group_prefixes, "--prefix"),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::topic::ClusterRef;
-use crate::{condition, effective};
+use crate::{condition, effective, quantity};
 
 mod connect;
 mod limits;
@@ -26,14 +26,33 @@ pub use selector::{LabelOperator, LabelRequirement, NamespaceSelector};
 pub const NAMESPACE: &str = "{namespace}";
 /// Rejects prefixes that would match all names, internal topics, or the names of another namespace
 /// whose name starts with the tenant's.
-const PREFIX_RULE: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?\
-                        ([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))";
+const PREFIX_RULE: &str = "self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*|\
+                        _?([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?[{]namespace[}][._][a-zA-Z0-9._-]*)$'))";
 const PREFIX_MESSAGE: &str = "prefixes must consist of letters, digits, '.', '-' and '_', and \
-    must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could \
-    use the names of shop-two";
+    must not start with '_', except for a single one in a prefix with {namespace}. {namespace} \
+    must be followed by '.' or '_', or namespace shop could use the names of shop-two";
+/// `NAME` or `NAME=MIN..MAX`.
+const CONFIG_PATTERN: &str =
+    "^[^=]*(=(-1|[0-9]+([kMGT]|[KMGT]i)?)?[.][.]([0-9]+([kMGT]|[KMGT]i)?)?)?$";
 const READ_ONLY_RULE: &str = "self.all(p, p.matches('^[a-zA-Z0-9.-][a-zA-Z0-9._-]*$'))";
 const READ_ONLY_MESSAGE: &str = "read-only prefixes must consist of letters, digits, '.', '-' and \
     '_', and must not start with '_'";
+
+/// Converts the quantities in an entry of `topicConfigs` to the integers that brokers compare.
+/// Returns `None` if the bounds are malformed or exclude every value.
+#[must_use]
+pub fn allowed_config(entry: &str) -> Option<String> {
+    let Some((name, bounds)) = entry.split_once('=') else { return Some(entry.to_owned()) };
+    let (min, max) = bounds.split_once("..")?;
+    // `5m` is no number of minutes.
+    let size = |text: &str| quantity::saturating(text).filter(|_| !text.ends_with('m'));
+    let bound = |text: &str| text.parse().ok().or_else(|| size(text));
+    let low = if min.is_empty() { 0 } else { bound(min)? };
+    if max.is_empty() {
+        return Some(format!("{name}={low}.."));
+    }
+    bound(max).filter(|high| low <= *high).map(|high| format!("{name}={low}..{high}"))
+}
 
 /// The access that the selected namespaces get to a Kafka cluster.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -128,9 +147,11 @@ pub struct KafkaTenantSpec {
     )]
     pub read_only_topic_prefixes: Vec<String>,
 
-    /// The configs that the tenant's KafkaTopics may set. By default, all are allowed.
+    /// The configs that the tenant's KafkaTopics may set. By default, all are allowed. An integer
+    /// config can have bounds, as in `segment.bytes=50Mi..1Gi` or `retention.ms=..604800000`. The
+    /// default minimum is 0, which excludes the unlimited value -1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 64), regex(pattern = CONFIG_PATTERN)))]
     pub topic_configs: Option<Vec<String>>,
 
     /// Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited.

@@ -34,6 +34,17 @@ pub(crate) struct Filter {
 }
 
 impl Acl {
+    /// Allows every operation on a resource pattern such as `topic:shop.*`, from any host.
+    pub(crate) fn allowing_all(principal: &str, on: &str) -> Result<Self> {
+        Ok(Self {
+            principal: principal.to_owned(),
+            on: Pattern::parse(on).map_err(Error::Usage)?,
+            operation: super::pattern::operation("all").map_err(Error::Usage)?,
+            host: "*".to_owned(),
+            is_deny: false,
+        })
+    }
+
     /// Returns the filter that matches only this ACL.
     pub(crate) fn filter(&self) -> Filter {
         Filter {

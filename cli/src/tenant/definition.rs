@@ -1,7 +1,8 @@
 //! Converts between flags and a tenant's definition.
 
 use barnabas_crds::quantity::{self, Quantity};
-use barnabas_metadata::config::{Scope, lookup};
+use barnabas_crds::tenant::allowed_config;
+use barnabas_metadata::config::{ConfigType, Scope, lookup};
 use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
 use clap::Args;
 
@@ -47,7 +48,8 @@ pub(crate) struct Definition {
     /// `10Gi`.
     #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',', value_parser = limit)]
     limit: Vec<(Limit, u64)>,
-    /// Comma-separated configs that topics may set, or `none`.
+    /// Comma-separated configs that topics may set, or `none`. An integer config can have bounds,
+    /// such as `segment.bytes=50Mi..` or `retention.ms=..604800000`.
     #[arg(long, value_name = "NAMES", value_parser = configs)]
     allowed_configs: Option<List<String>>,
     /// Lowest replication factor.
@@ -242,8 +244,13 @@ fn unknown(name: &str, known: &[&str]) -> String {
 }
 
 fn configs(text: &str) -> Parsed<List<String>> {
-    list(text, |name| {
-        lookup(Scope::Topic, name).map(|_| name.to_owned()).map_err(|error| error.to_string())
+    list(text, |entry| {
+        let name = entry.split_once('=').map_or(entry, |(name, _)| name);
+        let config = lookup(Scope::Topic, name).map_err(|error| error.to_string())?;
+        if name != entry && !matches!(config.config_type, ConfigType::Int | ConfigType::Long) {
+            return Err(format!("{name} is not an integer: remove its bounds"));
+        }
+        allowed_config(entry).ok_or_else(|| format!("expected {name}=MIN..MAX, such as 50Mi..1Gi"))
     })
 }
 

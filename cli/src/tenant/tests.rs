@@ -39,6 +39,49 @@ fn parses_quantities() {
 }
 
 #[test]
+fn stores_bounds_of_configs_as_integers() {
+    let tenant =
+        shop("--allowed-configs segment.bytes=1Ki..,retention.ms=-1..2k,retention.bytes=..9");
+    let expected = "configs=segment.bytes=1024..,retention.ms=-1..2000,retention.bytes=0..9";
+    assert_eq!(tenant.unwrap().definition(), expected);
+}
+
+#[test]
+fn warns_of_overlapping_prefixes_and_reached_limits() {
+    let hooks = Tenant::parse("hooks", "topicPrefix=webhooks").unwrap();
+    let web = shop("--prefix web --limit storedBytes=100,topics=9,partitions=9").unwrap();
+    let notes = pitfalls(&web, &[hooks], &[]).join("\n");
+    assert!(notes.contains("web overlaps webhooks of hooks"), "{notes}");
+    let mut usage = TenantUsage::default();
+    usage.merge("storedBytes=100 partitions=8 topics=1");
+    let notes = usage::warnings(&web, &usage);
+    assert!(notes.len() == 2 && notes[1].contains("producing fails"), "{notes:?}");
+}
+
+#[test]
+fn grants_only_names_that_are_the_tenants_own() {
+    let own = shop("--principal alice --prefix shop.").unwrap();
+    let acls = grant::acls(&own, &[]).unwrap();
+    let resources: Vec<String> = acls.iter().map(|acl| acl.on.to_string()).collect();
+    assert_eq!(resources, ["topic:shop.*", "group:shop.*", "transactional-id:shop.*"]);
+    assert_eq!(grant::open_ended(&own), None);
+    assert!(grant::open_ended(&shop("--prefix shop").unwrap()).unwrap().contains("with shop,"));
+    let others = [Tenant::parse("hooks", "groupPrefix=webhooks").unwrap()];
+    for (flags, expected) in [
+        ("--prefix shop.", "--principal"),
+        ("--principal alice", "--prefix"),
+        ("--principal shop.* --prefix shop.", "cannot match"),
+        ("--principal * --prefix shop.", "cannot match"),
+        ("--principal alice --prefix *", "internal topics"),
+        ("--principal alice --prefix _", "internal topics"),
+        ("--principal alice --prefix web", "overlaps"),
+    ] {
+        let error = grant::acls(&shop(flags).unwrap(), &others).unwrap_err().to_string();
+        assert!(error.contains(expected), "{flags}: {error}");
+    }
+}
+
+#[test]
 fn explains_mistakes() {
     for (flags, expected) in [
         ("", "nothing to change"),
@@ -49,6 +92,10 @@ fn explains_mistakes() {
         ("--limit producerIdRate=0", "at least 1"),
         ("--unset minReplicas", "mean min-replicas?"),
         ("--allowed-configs retenton.ms", "mean retention.ms?"),
+        ("--allowed-configs retention.ms=..5m", "MIN..MAX"),
+        ("--allowed-configs retention.ms=9..1", "MIN..MAX"),
+        ("--allowed-configs retention.ms=9", "MIN..MAX"),
+        ("--allowed-configs cleanup.policy=..", "not an integer"),
         ("--prefix shop.*", "without wildcards"),
         ("--prefix=", "one prefix"),
         ("--principal alice,bob", "repeat the flag"),

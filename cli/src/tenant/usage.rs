@@ -1,7 +1,7 @@
 //! Usage against limits, for `tenant usage`.
 
-use barnabas_metadata::tenant::Limit;
-use barnabas_metadata::usage::{TenantUsage, Usage, is_per_broker};
+use barnabas_metadata::tenant::{Limit, Tenant};
+use barnabas_metadata::usage::{Level, TenantUsage, Usage, is_per_broker};
 use serde_json::json;
 
 use crate::output::Table;
@@ -22,6 +22,22 @@ pub(super) fn table(tenants: &[TenantUsage]) -> Table {
         }
     }
     table
+}
+
+/// Describes the limits of `tenant` that its current usage has reached, or is near.
+pub(super) fn warnings(tenant: &Tenant, usage: &TenantUsage) -> Vec<String> {
+    let warning = |(limit, max): (&Limit, &u64)| {
+        let used = *usage.used.get(limit).filter(|used| **used > 0)?;
+        let effect = match (Level::of(used, *max), limit) {
+            (Level::Normal, _) => return None,
+            (Level::Near, _) => "it is near the limit",
+            (Level::Reached, Limit::StoredBytes) => "producing fails until it deletes data",
+            (Level::Reached, _) if Limit::RATES.contains(limit) => "its clients are throttled",
+            (Level::Reached, _) => "it cannot add more",
+        };
+        Some(format!("{} uses {used} of {}={max}: {effect}", tenant.name, limit.key()))
+    };
+    tenant.limits.iter().filter_map(warning).collect()
 }
 
 pub(super) fn scope(resource: &str) -> &'static str {

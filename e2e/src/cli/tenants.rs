@@ -24,6 +24,8 @@ const MESSAGES: &[(&str, i32, &str)] = &[
     ("tenant create web --dry-run", 0, "neither grants"),
     ("tenant create namespace/web --dry-run", 0, "KafkaTenant"),
     ("tenant create web --limit partitons=1", 2, "did you mean partitions?"),
+    ("tenant create web --principal bob --prefix sho --grant", 2, "overlaps shop. of shop"),
+    ("tenant alter shop --limit topics=1 --dry-run", 0, "uses 1 of topics=1"),
     ("tenant usage shpo", 3, "did you mean shop?"),
     ("tenant alter shop --limit storageBytes=1Gi --dry-run", 0, "storedBytes"),
     ("tenant delete shop --dry-run", 0, "remain"),
@@ -62,7 +64,9 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     page.run_last(&shell, "feature downgrade")?;
     expect_row(&cli, "feature list", &disabled)?;
     let acls = cli.run("acl list alice")?;
-    ensure!(acls.contains("write") && !acls.contains("create"), "the rollback left {acls}");
+    let allows_all = |line: &str| line.contains("topic:") && line.contains(" all ");
+    ensure!(acls.contains("write") && !acls.lines().any(allows_all), "the rollback left {acls}");
+    ensure!(acls.contains("transactional-id:shop.*"), "--grant created only {acls}");
     cli.run("topic describe shop.orders").map(drop)
 }
 

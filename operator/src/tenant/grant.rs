@@ -199,8 +199,12 @@ impl Grant {
         let templates = scope.prefixes(&self.tenant).iter().filter(|it| it.contains(NAMESPACE));
         let own = templates.map(|template| template.replace(NAMESPACE, namespace));
         let granted = self.prefixes(scope);
-        let shared = || granted.iter().min().map(|prefix| format!("{prefix}{namespace}."));
-        own.filter(|prefix| granted.contains(prefix)).min().or_else(shared)
+        // Adding a tool's prefix, such as `_confluent-ksql-`, must not change the derived names.
+        let rank = |prefix: &String| (prefix.starts_with('_'), prefix.clone());
+        let shared = || {
+            granted.iter().min_by_key(|it| rank(it)).map(|prefix| format!("{prefix}{namespace}."))
+        };
+        own.filter(|prefix| granted.contains(prefix)).min_by_key(rank).or_else(shared)
     }
 
     fn allows(&self, scope: PrefixScope, name: &str) -> bool {
@@ -345,6 +349,7 @@ pub(super) mod tests {
         };
         assert_eq!(prefix(json!(["a-shared.", "x-{namespace}.", "{namespace}_"])), "shop_");
         assert_eq!(prefix(json!(["shared-"])), "shared-shop.");
+        assert_eq!(prefix(json!(["_confluent-ksql-{namespace}.", "{namespace}."])), "shop.");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::condition::STALLED;
-use barnabas_crds::tenant::{TenantLimits, TenantUsage};
+use barnabas_crds::tenant::{TenantLimits, TenantUsage, allowed_config};
 use barnabas_metadata::tenant::policy::{TopicUsage, exceeds};
 use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -66,8 +66,10 @@ impl Grant {
             Some((Limit::from_key(key)?, u64::try_from(value?).unwrap_or(0)))
         });
         let factor = |value: i32| i16::try_from(value).unwrap_or(i16::MAX);
+        // Malformed bounds allow nothing, and the rejection of a topic shows them.
+        let config = |entry: &String| allowed_config(entry).unwrap_or_else(|| entry.clone());
         let policy = TopicPolicy {
-            configs: spec.topic_configs.clone(),
+            configs: spec.topic_configs.as_ref().map(|it| it.iter().map(config).collect()),
             min_replicas: spec.min_replicas.map(factor),
             max_replicas: spec.max_replicas.map(factor),
             connect_topics: spec.connect.is_some(),

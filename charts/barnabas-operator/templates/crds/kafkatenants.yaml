@@ -156,8 +156,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
                 x-kubernetes-validations:
-                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
-                  rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))
+                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_', except for a single one in a prefix with {namespace}. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
+                  rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*|_?([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?[{]namespace[}][._][a-zA-Z0-9._-]*)$'))
               limits:
                 additionalProperties:
                   maxLength: 32
@@ -314,10 +314,11 @@ spec:
                 - message: read-only prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'
                   rule: self.all(p, p.matches('^[a-zA-Z0-9.-][a-zA-Z0-9._-]*$'))
               topicConfigs:
-                description: The configs that the tenant's KafkaTopics may set. By default, all are allowed.
+                description: The configs that the tenant's KafkaTopics may set. By default, all are allowed. An integer config can have bounds, as in `segment.bytes=50Mi..1Gi` or `retention.ms=..604800000`. The default minimum is 0, which excludes the unlimited value -1.
                 items:
                   maxLength: 64
                   minLength: 1
+                  pattern: ^[^=]*(=(-1|[0-9]+([kMGT]|[KMGT]i)?)?[.][.]([0-9]+([kMGT]|[KMGT]i)?)?)?$
                   type: string
                 maxItems: 64
                 type: array
@@ -332,8 +333,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
                 x-kubernetes-validations:
-                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
-                  rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?([{]namespace[}][._][a-zA-Z0-9._-]*)?$'))
+                - message: prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_', except for a single one in a prefix with {namespace}. {namespace} must be followed by '.' or '_', or namespace shop could use the names of shop-two
+                  rule: self.all(p, p.matches('^([a-zA-Z0-9.-][a-zA-Z0-9._-]*|_?([a-zA-Z0-9.-][a-zA-Z0-9._-]*)?[{]namespace[}][._][a-zA-Z0-9._-]*)$'))
             required:
             - clusterRef
             - namespaceSelector

@@ -15,7 +15,7 @@ const CONNECT_SEGMENT_BYTES_MIN: i64 = 4 << 20;
 /// The rules for each topic of a tenant. `None` is unrestricted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicPolicy {
-    /// The configs that topics may set.
+    /// The configs that topics may set: `NAME`, or `NAME=MIN..MAX` with optional integer bounds.
     pub configs: Option<Vec<String>>,
     /// The lowest replication factor.
     pub min_replicas: Option<i16>,
@@ -69,6 +69,18 @@ pub struct TopicUsage {
 struct Retention {
     local: Option<i64>,
     remote: Option<i64>,
+}
+
+/// Whether an entry of [`TopicPolicy::configs`] allows a config. The default minimum is 0, because
+/// negative values mean unlimited. Malformed bounds allow nothing.
+fn allows(entry: &str, name: &str, value: &str) -> bool {
+    let Some((allowed, bounds)) = entry.split_once('=') else { return entry == name };
+    let bound =
+        |text: &str, open: i64| if text.is_empty() { Some(open) } else { text.parse().ok() };
+    let range = bounds.split_once("..");
+    let range = range.and_then(|(min, max)| Some(bound(min, 0)?..=bound(max, i64::MAX)?));
+    let value = value.trim().parse::<i64>().ok();
+    allowed == name && range.zip(value).is_some_and(|(range, value)| range.contains(&value))
 }
 
 /// Whether a change that adds `added`, resulting in `total`, violates `limit`.
@@ -171,9 +183,14 @@ impl TopicPolicy {
     ) -> Option<PolicyViolation> {
         let allowed = self.configs.as_ref()?;
         let rejected = after.configs.iter().filter(|&(name, value)| {
-            !allowed.contains(name) && before.is_none_or(|it| it.configs.get(name) != Some(value))
+            !allowed.iter().any(|entry| allows(entry, name, value))
+                && before.is_none_or(|it| it.configs.get(name) != Some(value))
         });
-        let names: Vec<&str> = rejected.map(|(name, _)| name.as_str()).collect();
+        let shown = |(name, value): (&String, &String)| {
+            let is_bounded = |it: &String| it.split_once('=').is_some_and(|(it, _)| it == name);
+            if allowed.iter().any(is_bounded) { format!("{name}={value}") } else { name.clone() }
+        };
+        let names: Vec<String> = rejected.map(shown).collect();
         (!names.is_empty()).then(|| PolicyViolation {
             rule: "TopicConfig",
             message: format!(
@@ -330,6 +347,27 @@ mod tests {
             let configs = configs(&[(RETENTION, bytes)]);
             let usage = TopicShape { partitions: 3, configs: &configs }.usage();
             assert_eq!(usage.plus(usage).storage_bytes, expected);
+        }
+    }
+
+    #[test]
+    fn bounds_restrict_values_of_allowed_configs() {
+        for (entry, value, expected) in [
+            ("a", "-1", true),
+            ("a=..9", " 9", true),
+            ("a=..9", "10", false),
+            ("a=..9", "-1", false),
+            ("a=-1..9", "-1", true),
+            ("a=5..", "4", false),
+            ("a=5..", "five", false),
+            ("a=5", "5", false),
+            ("a=1Gb..", "5", false),
+            ("b=..", "5", false),
+        ] {
+            let policy = TopicPolicy { configs: Some(vec![entry.into()]), ..Default::default() };
+            let topic = TopicShape { partitions: 1, configs: &configs(&[("a", value)]) };
+            let violation = policy.check_configs("shop", None, topic);
+            assert_eq!(violation.is_none(), expected, "{entry} {value}");
         }
     }
 

@@ -1,0 +1,9 @@
+# rejected: spec.topicConfigs[0] in body should match
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {name: teams}
+spec:
+  clusterRef: {name: events}
+  namespaceSelector: {matchLabels: {team: shop}}
+  topicPrefixes: ['{namespace}.']
+  topicConfigs: ['retention.ms=..7d']
