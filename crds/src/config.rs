@@ -62,7 +62,9 @@ pub(crate) fn pool_configs(_: &mut SchemaGenerator) -> Schema {
 
 /// Schema of `KafkaTopic.spec.config`.
 pub(crate) fn topic_configs(_: &mut SchemaGenerator) -> Schema {
-    configs(CONFIGS_MAX, &rules::rules("topic", topic::CONFIGS, &[], &[]))
+    let misplaced = "is a broker config: set it in the KafkaCluster, or use a topic config such as \
+        retention.ms";
+    configs(CONFIGS_MAX, &rules::rules("topic", topic::CONFIGS, &[], &[(&["log."], misplaced)]))
 }
 
 /// Schema of `KafkaUser.spec.groupConfigs`: the configs of each group, by its id.

@@ -92,7 +92,8 @@ pub struct KafkaSchemaSpec {
     /// The KafkaCluster, which must have `schemaRegistry`. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it, or create another KafkaSchema"
+            "clusterRef cannot change: restore it. If this KafkaSchema was never Ready, delete it \
+             and apply it again"
         )
     )]
     pub cluster_ref: ClusterRef,

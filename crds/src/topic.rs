@@ -101,8 +101,8 @@ use crate::config::{self, Configs};
         "(has(self.spec.topicName) ? self.spec.topicName : self.metadata.name) == \
          (has(oldSelf.spec.topicName) ? oldSelf.spec.topicName : oldSelf.metadata.name)"
     )
-    .message("topicName cannot change: Kafka cannot rename topics. Restore it, or create another \
-              KafkaTopic"),
+    .message("topicName cannot change: Kafka cannot rename topics. Restore it. If this \
+              KafkaTopic was never Ready, delete it and apply it again"),
     // Compares with the status, so that a rejected request can be reverted.
     validation = Rule::new(
         "!has(oldSelf.status) || !has(oldSelf.status.partitions) || \
@@ -138,7 +138,8 @@ pub struct KafkaTopicSpec {
     /// The KafkaCluster that the topic belongs to. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it, or create another KafkaTopic"
+            "clusterRef cannot change: restore it. If this KafkaTopic was never Ready, delete it \
+             and apply it again"
         )
     )]
     pub cluster_ref: ClusterRef,

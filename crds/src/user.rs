@@ -193,7 +193,8 @@ pub struct KafkaUserSpec {
     /// The KafkaCluster that the user belongs to. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it, or create another KafkaUser"
+            "clusterRef cannot change: restore it. If this KafkaUser was never Ready, delete it \
+             and apply it again"
         )
     )]
     pub cluster_ref: ClusterRef,
@@ -235,7 +236,8 @@ pub struct KafkaUserSpec {
     #[schemars(schema_with = "config::group_configs")]
     pub group_configs: BTreeMap<String, Configs>,
 
-    /// Labels and annotations for the user's Secret. Removing an entry removes it from the Secret.
+    /// Labels, annotations and optional keys of the user's Secret. Removing a label or an
+    /// annotation removes it from the Secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_template: Option<SecretTemplate>,
 }

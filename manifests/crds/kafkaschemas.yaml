@@ -81,7 +81,7 @@ spec:
                 - name
                 type: object
                 x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it, or create another KafkaSchema'
+                - message: 'clusterRef cannot change: restore it. If this KafkaSchema was never Ready, delete it and apply it again'
                   rule: self == oldSelf
               compatibility:
                 description: The compatibility level of the subject, which is set before the schema is registered. If omitted, the operator does not manage it, and a new subject inherits the registry's level (`BACKWARD` by default). Removing the field restores the inherited level.

@@ -306,7 +306,7 @@ spec:
                 - name
                 type: object
                 x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it, or create another KafkaUser'
+                - message: 'clusterRef cannot change: restore it. If this KafkaUser was never Ready, delete it and apply it again'
                   rule: self == oldSelf
               groupConfigs:
                 additionalProperties:
@@ -366,7 +366,7 @@ spec:
                 - message: 'quotas must not be empty: set a quota, or remove the field'
                   rule: has(self.producerByteRate) || has(self.consumerByteRate) || has(self.requestPercentage) || has(self.controllerMutationRate)
               secretTemplate:
-                description: Labels and annotations for the user's Secret. Removing an entry removes it from the Secret.
+                description: Labels, annotations and optional keys of the user's Secret. Removing a label or an annotation removes it from the Secret.
                 properties:
                   annotations:
                     additionalProperties:
@@ -393,6 +393,9 @@ spec:
                       rule: self.all(k, k != 'app.kubernetes.io/managed-by' && !k.startsWith('kafka.barnabas.dev/'))
                     - message: keys must be names of up to 63 letters, digits, '-', '_' and '.', with an optional DNS prefix, such as example.com/team
                       rule: self.all(k, !k.matches('^[^/]{254}') && k.matches('^([a-z0-9]+((-+|[.])[a-z0-9]+)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                  pkcs12:
+                    description: Set to `false` to omit the binary PKCS#12 stores and their password, so that a pod can load the Secret with `envFrom`. `client.properties` does not use them. Defaults to `true`.
+                    type: boolean
                 type: object
               userName:
                 description: The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the certificate subject as the broker reports it. For `service-account`, it is the name of a ServiceAccount in this namespace, unless `authentication.serviceAccounts` is set. For `oauth`, it is required, and is the value of the principal claim in the tokens; for `oauth-group`, a value of the groups claim. If the KafkaCluster is in another namespace, a KafkaTenant must map these two to the user's namespace, and other names are prefixed with it, as in `shop.app`. Immutable.

@@ -22,7 +22,7 @@ pub const MANAGED: &[&str] = &[
     "controller.quorum.voters",
     "cordoned.log.dirs",
     "early.start.listeners",
-    "inter.broker.",
+    "inter.broker.listener.",
     "listener",
     "log.dir",
     "metadata.log.dir",
@@ -65,6 +65,14 @@ pub const REJECTED: &[(&[&str], &str)] = &[
     (
         &["remote.log.metadata.", "remote.log.storage.", "rlmm.config.", "rsm.config."],
         "is not needed: name the bucket in tieredStorage",
+    ),
+    (
+        &["inter.broker.protocol.", "log.message.format."],
+        "no longer exists: remove it, and see metadataVersion",
+    ),
+    (
+        &["cleanup.policy", "retention.", "segment."],
+        "is a topic config: set it in a KafkaTopic, or set the default with its log. prefix",
     ),
     (&["ssl.protocol"], "has no effect: use ssl.enabled.protocols"),
     (

@@ -1,4 +1,4 @@
-//! Labels and annotations for the Secret of a `KafkaUser`.
+//! Adjustments to the Secret of a `KafkaUser`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Labels and annotations to add to the user's Secret.
+/// Adjustments to the user's Secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SecretTemplate {
     /// Additional labels for the Secret.
@@ -18,6 +18,11 @@ pub struct SecretTemplate {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "annotations")]
     pub annotations: BTreeMap<String, String>,
+
+    /// Set to `false` to omit the binary PKCS#12 stores and their password, so that a pod can load
+    /// the Secret with `envFrom`. `client.properties` does not use them. Defaults to `true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pkcs12: Option<bool>,
 }
 
 fn labels(_: &mut SchemaGenerator) -> Schema {

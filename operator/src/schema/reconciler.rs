@@ -83,6 +83,7 @@ impl Reconciler for SchemaReconciler {
         let grants = self.context.grants(&self.key, &tenants).await;
         let admissions = admit(
             &tenants,
+            &self.key,
             grants,
             tenancy::grant_request,
             |_| ClaimState::New,

@@ -11,6 +11,7 @@ use super::grant::{Grant, Grants, Violation};
 use super::limits::{Amounts, Claim, ClaimState, UsageByTenant, check_limits};
 use super::warning::Warning;
 use crate::condition::Health;
+use crate::key::ClusterKey;
 use crate::reason::Reason;
 
 /// The request that a resource makes of its grant.
@@ -89,6 +90,7 @@ impl Admissions {
 #[must_use]
 pub(crate) fn admit<K: Resource>(
     resources: &[Arc<K>],
+    cluster: &ClusterKey,
     grants: Grants,
     request: impl Fn(&K, &Grant) -> GrantRequest,
     state: impl Fn(&K) -> ClaimState,
@@ -107,7 +109,7 @@ pub(crate) fn admit<K: Resource>(
         };
         let Some(grant) = grant else {
             admissions.foreign.insert(uid.clone());
-            admissions.rejected.insert(uid, not_granted(&namespace));
+            admissions.rejected.insert(uid, not_granted(&namespace, cluster));
             continue;
         };
         let GrantRequest { amounts, violations, is_foreign } = request(&**resource, grant);
@@ -133,11 +135,11 @@ pub(crate) fn admit<K: Resource>(
     admissions
 }
 
-fn not_granted(namespace: &str) -> Violation {
+fn not_granted(namespace: &str, key: &ClusterKey) -> Violation {
     let message = format!(
-        "no KafkaTenant in the KafkaCluster's namespace selects namespace {namespace}: ask the \
-         owner of the KafkaCluster for one, or recreate this resource without \
-         clusterRef.namespace"
+        "no KafkaTenant grants namespace {namespace} access to KafkaCluster {}/{}: ask its owner \
+         for one. If clusterRef is wrong, delete this resource and apply the corrected one",
+        key.namespace, key.cluster
     );
     Violation { rule: Reason::NotGranted, message }
 }
@@ -179,11 +181,13 @@ mod tests {
             let amounts = Amounts { topics: 1, ..Amounts::default() };
             GrantRequest { amounts, violations, is_foreign }
         };
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "event".to_owned() };
         let admissions =
-            admit(&topics, grants, request, |_| ClaimState::New, |_| Amounts::default());
+            admit(&topics, &key, grants, request, |_| ClaimState::New, |_| Amounts::default());
         let reason = |uid: &str| admissions.foreign(uid).and_then(|health| health.stalled);
         assert_eq!(reason("taken"), Some(Reason::TopicPrefix), "even during deletion");
         assert_eq!(reason("any"), Some(Reason::NotGranted));
+        assert!(admissions.rejected["any"].message.contains("KafkaCluster kafka/event:"));
         assert_eq!([reason("own"), reason("gone"), reason("late")], [None, None, None]);
         assert!(admissions.unknown("late").is_some() && admissions.unknown("own").is_none());
         let used = admissions.used[&("a".to_owned(), "shop".to_owned())];

@@ -217,7 +217,8 @@ impl TopicReconciler {
                 state => state,
             }
         };
-        let mut admissions = admit(&tenant_resources, grants, grant_request, state, unclaimed);
+        let mut admissions =
+            admit(&tenant_resources, &self.key, grants, grant_request, state, unclaimed);
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Topics,

@@ -13,6 +13,8 @@ use crate::pkcs12::{Error, key_store, trust_store};
 const PASSWORD: &str = "p12.password";
 const TRUST_STORE: &str = "ca.p12";
 const KEY_STORE: &str = "user.p12";
+/// The keys that [`add`] writes.
+pub(super) const KEYS: [&str; 3] = [PASSWORD, TRUST_STORE, KEY_STORE];
 
 /// Adds the stores to a Secret. Stores in `found` are reused while their certificates are
 /// unchanged, because encoding is not deterministic and would cause needless updates.

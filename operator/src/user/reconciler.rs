@@ -199,7 +199,8 @@ impl UserReconciler {
         let state =
             |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
-        let mut admissions = admit(&tenant_users, grants, tenancy::grant_request, state, unclaimed);
+        let mut admissions =
+            admit(&tenant_users, &self.key, grants, tenancy::grant_request, state, unclaimed);
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Users,

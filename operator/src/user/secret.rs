@@ -31,6 +31,8 @@ pub(super) const PROTOCOL: &str = "security.protocol";
 const PASSWORD: &str = "password";
 /// The mechanism of the password.
 const MECHANISMS: &str = "sasl.mechanisms";
+/// Java's name for [`MECHANISMS`]. Older Secrets lack it.
+const MECHANISM: &str = "sasl.mechanism";
 /// Path of the ServiceAccount token for Java clients.
 const TOKEN_FILE: &str = "/var/run/secrets/kafka/token";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -124,7 +126,7 @@ fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> En
             let (text, mechanism) =
                 (password.text.reveal().to_owned(), mechanism.name().to_owned());
             let jaas = jaas(user, &text);
-            java.insert("sasl.mechanism", mechanism.clone());
+            java.insert(MECHANISM, mechanism.clone());
             java.insert("sasl.jaas.config", jaas.clone());
             entries.extend([
                 ("username", user.to_owned()),
@@ -162,6 +164,7 @@ fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> En
         }
         Credential::Unknown => {}
     }
+    entries.extend(java.get(MECHANISM).map(|mechanism| (MECHANISM, mechanism.clone())));
     add_http_apis(&mut entries, &mut java, user, access, credential);
     entries.insert("client.properties", properties(&java));
     entries
@@ -214,7 +217,7 @@ fn add_http_apis(
 fn add_bearer(entries: &mut Entries, java: &mut Entries) {
     let mechanism = "OAUTHBEARER".to_owned();
     java.extend([
-        ("sasl.mechanism", mechanism.clone()),
+        (MECHANISM, mechanism.clone()),
         ("sasl.jaas.config", format!("{BEARER}.OAuthBearerLoginModule required;")),
         ("sasl.login.callback.handler.class", format!("{BEARER}.OAuthBearerLoginCallbackHandler")),
     ]);
@@ -275,7 +278,12 @@ pub(super) fn is_up_to_date(found: &Secret, desired: &Secret) -> bool {
     let is_owner = |uid: &str| {
         has_owner_label(found, uid) || found.owner_references().iter().any(|it| it.uid == uid)
     };
-    found.data == desired.data
+    // A write can restart the pods that use the Secret, so the new key waits for another change.
+    let mut expected = desired.data.clone();
+    if let Some(data) = expected.as_mut().filter(|_| text(found, MECHANISM).is_none()) {
+        data.remove(MECHANISM);
+    }
+    found.data == expected
         && desired.owner_references().iter().all(|owner| is_owner(&owner.uid))
         && secret_template::is_applied(found, desired)
         && is_chosen(found) == is_chosen(desired)
@@ -393,6 +401,7 @@ mod tests {
             ("password", r#"a"b\c"#),
             ("sasl.password", r#"a"b\c"#),
             ("sasl.mechanisms", "SCRAM-SHA-512"),
+            ("sasl.mechanism", "SCRAM-SHA-512"),
             ("security.protocol", "SASL_SSL"),
             ("ca.crt", "BEGIN\nabc\nEND\n"),
         ] {
@@ -410,6 +419,16 @@ mod tests {
                 && !is_up_to_date(&secret, &desired(&password("other")))
         );
         assert!(stored_password(&desired(&password("with a line break\n"))).is_none());
+    }
+
+    #[test]
+    fn older_secret_gains_mechanism_only_with_another_change() {
+        let (current, mut found) = (desired(&password("a")), desired(&password("a")));
+        found.data.as_mut().unwrap().remove(MECHANISM);
+        assert!(is_up_to_date(&found, &current));
+        // An operator of 0.4.0 may have rotated the password, and left this key.
+        found.data.as_mut().unwrap().insert(MECHANISM.into(), ByteString(b"other".to_vec()));
+        assert!(!is_up_to_date(&found, &current));
     }
 
     #[test]
@@ -455,6 +474,7 @@ mod tests {
             "bootstrap.servers",
             "ca.crt",
             "client.properties",
+            "sasl.mechanism",
             "sasl.mechanisms",
             "security.protocol",
             "ssl.ca.pem",

@@ -322,12 +322,15 @@ async fn prepare(
         rotation_state.store(&mut desired);
         RotationSchedule::new(rotation_state, resource.spec.authentication.rotation.as_ref(), now)
     });
-    if let Err(error) = keystores::add(&mut desired, found.as_ref(), rand::random) {
+    let has_stores = resource.spec.secret_template.as_ref().and_then(|it| it.pkcs12) != Some(false);
+    if has_stores && let Err(error) = keystores::add(&mut desired, found.as_ref(), rand::random) {
         return Ok(Err(certificate_failed(&error)));
     }
     let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &desired));
     let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
-    let removal = found.as_ref().and_then(|found| secret_template::removal(found, &desired));
+    let removal = found
+        .as_ref()
+        .and_then(|found| secret_template::removal(found, &desired, &keystores::KEYS));
     Ok(Ok(PreparedSecret {
         credential,
         desired,

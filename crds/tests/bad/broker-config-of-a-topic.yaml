@@ -1,0 +1,8 @@
+# rejected: retention.ms is a topic config
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9092}]
+  config: {retention.ms: 1}
