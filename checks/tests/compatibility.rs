@@ -112,7 +112,8 @@ fn row_states_match_their_checks() {
     for Row { name, state, checks, .. } in rows() {
         let is_tested = state == "tested" || state.starts_with("tested, ");
         let is_untried = state == "untried" || state.starts_with("untried; ");
-        let is_known = is_untried || state.starts_with("known to fail: ");
+        let is_known =
+            is_untried || state.starts_with("tried once") || state.starts_with("known to fail: ");
         assert!(is_tested || is_known, "{name}: {state}");
         assert_eq!(is_tested, !checks.is_empty(), "{name}: {state}, by {checks:?}");
     }
