@@ -12,6 +12,8 @@ const COMBINED_MAX: usize = 5;
 /// Up to this many configs of a type get a rule each, whose message names the config even if the
 /// value is not a number.
 const SEPARATE_MAX: usize = 3;
+/// Length of the longest 64-bit integer, with its sign.
+const INTEGER_CHARS_MAX: usize = 20;
 
 /// Builds rules that reject the names and values that a broker would reject.
 ///
@@ -62,7 +64,10 @@ fn range_rule(groups: &[(ValueType, Vec<&str>)]) -> Option<Value> {
         ranges.extend(names.iter().map(|name| list([*name, &min, &max].into_iter())));
     }
     let ranges = format!("[{}]", ranges.join(","));
-    let test = "p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))";
+    let test = format!(
+        "p[0] in self && (!{} || int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))",
+        is_integer("self[p[0]]")
+    );
     let text = "p[0] + ' must be an integer from ' + p[1] + ' to ' + p[2]";
     (!groups.is_empty()).then(|| {
         json!({
@@ -132,7 +137,28 @@ fn value_rule(kind: ValueType, names: &[&str]) -> Option<Value> {
         }));
     }
     let names = list(names.iter().copied());
-    Some(rule(&format!("!(k in {names}) || ({test})"), &advice))
+    let test = match kind {
+        ValueType::Integer(..) | ValueType::IntegerOrDefault(..) => {
+            format!("{} && ({test})", is_integer("self[k]"))
+        }
+        _ => format!("({test})"),
+    };
+    Some(rule(&format!("!(k in {names}) || {test}"), &advice))
+}
+
+/// Returns a CEL check that `value` is an integer, or a string that spells one.
+///
+/// `int('7d')` is an evaluation error, for which the API server skips the `messageExpression` that
+/// names the config. `matches` would exceed the cost limit, because the string has no bound.
+fn is_integer(value: &str) -> String {
+    let indexes: Vec<String> = (0..INTEGER_CHARS_MAX).map(|index| index.to_string()).collect();
+    let indexes = indexes.join(",");
+    let digits = "['0','1','2','3','4','5','6','7','8','9']";
+    format!(
+        "(type({value}) in [int] || !({value} in ['','+','-']) && [{indexes}].all(i, \
+         i >= size({value}) || {value}.charAt(i) in {digits} || \
+         i == 0 && {value}.charAt(0) in ['+','-']))"
+    )
 }
 
 /// Returns the CEL check for `self[k]` and its error message.
@@ -180,7 +206,7 @@ fn value_test(kind: ValueType) -> Option<(String, String)> {
 
 /// Builds a rule that must hold for every key `k`. Its message starts with the first offending key.
 ///
-/// `message` is the fallback for evaluation errors, such as `int('abc')`.
+/// `message` is the fallback for evaluation errors, such as an integer overflow.
 fn rule(test: &str, advice: &str) -> Value {
     let quoted = advice.replace('\'', "\\'").replace(": ", ":' + ' ");
     json!({

@@ -1,4 +1,4 @@
-# rejected: must be an integer
+# rejected: num.partitions must be an integer
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -7,7 +7,9 @@ use barnabas_crds::config::{ConfigValue, broker, group, topic};
 use barnabas_metadata::config::{
     ConfigDef, ConfigType, Scope, Support, Validator, check, definition, definitions,
 };
-use serde_json::json;
+use serde_json::{Value, json};
+
+use crate::support;
 
 #[test]
 fn topic_configs_match_broker() {
@@ -64,6 +66,36 @@ fn canonical_values_match_broker() {
 fn canonical_tags_have_no_spaces_or_duplicates() {
     let value: ConfigValue = serde_json::from_value(json!("zone, rack, zone")).unwrap();
     assert_eq!(group::canonical("streams.rack.aware.assignment.tags", &value), "zone,rack");
+}
+
+#[test]
+fn rejection_names_config_that_is_not_a_number() {
+    // One config for each shape of rule: shared by a type, combined ranges, and separate.
+    for name in ["log.retention.ms", "compression.zstd.level", "log.local.retention.ms"] {
+        for value in ["7d", "1Gi", "1.5", "1e3", "1,000", "1-2", " 1", "-", ""] {
+            let errors = cluster_errors(name, &json!(value));
+            let expected = format!("{name} must be an integer");
+            assert!(errors.len() == 1 && errors[0].contains(&expected), "{value}: {errors:?}");
+        }
+        for value in [json!(7), json!(-1), json!("7"), json!("-1"), json!("+7"), json!("007")] {
+            assert_eq!(cluster_errors(name, &value), Vec::<String>::new(), "{name}: {value}");
+        }
+    }
+}
+
+/// Validates a KafkaCluster with one config.
+fn cluster_errors(name: &str, value: &Value) -> Vec<String> {
+    let cluster = json!({
+        "apiVersion": "kafka.barnabas.dev/v1alpha1",
+        "kind": "KafkaCluster",
+        "metadata": {"name": "events"},
+        "spec": {
+            "nodePools": [{"name": "brokers", "storage": {"size": "1Gi"}}],
+            "listeners": [{"name": "clients", "port": 9092}],
+            "config": {name: value},
+        },
+    });
+    support::admission_errors(&cluster, None)
 }
 
 fn names(scope: Scope) -> impl Iterator<Item = &'static str> {

@@ -18,6 +18,8 @@ static SCHEMAS: LazyLock<BTreeMap<String, (Value, CompiledSchema)>> = LazyLock::
             .replace("oldSelf.hasValue()", "oldSelf != null")
             .replace("oldSelf.value()", "oldSelf")
             .replace("type(self) in [int]", "string(self) != self")
+            .replace("type(self[k]) in [int]", "string(self[k]) != self[k]")
+            .replace("type(self[p[0]]) in [int]", "string(self[p[0]]) != self[p[0]]")
             .replace("type(self) in [string]", "string(self) == self");
         let schema = serde_json::from_str(&schema).unwrap();
         let rules = compile_schema(&schema);
