@@ -12,8 +12,10 @@ use std::sync::{Arc, Mutex};
 
 use barnabas_bugs::Unpoisoned;
 
-/// Consecutive unscraped measurements (ten minutes) after which measuring pauses.
+/// Consecutive intervals without a scrape (ten minutes) after which measuring slows down.
 const UNREAD_MAX: u32 = 60;
+/// Intervals between measurements from then on (a minute).
+const UNREAD_PERIOD: u32 = 7;
 
 /// The lag of one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,21 +59,18 @@ pub struct PartitionLag {
 /// The groups of this broker, as last measured.
 #[derive(Debug, Default)]
 pub struct LagMetrics {
-    /// `None` while measuring is paused.
+    /// `None` until the first measurement.
     groups: Mutex<Option<Arc<Vec<GroupLag>>>>,
-    /// Measurements since the last scrape.
+    /// Intervals since the last scrape.
     unread: AtomicU32,
 }
 
 impl LagMetrics {
-    /// Whether to take another measurement. Without recent scrapes, clears the data and returns
-    /// false until the next scrape.
+    /// Whether to measure in this interval. Without recent scrapes, most intervals are skipped.
+    /// The rest give the next scrape its series, and the history from which ages are estimated.
     pub fn should_measure(&self) -> bool {
-        let is_scraped = self.unread.fetch_add(1, Ordering::Relaxed) < UNREAD_MAX;
-        if !is_scraped {
-            *self.groups.lock().unpoisoned() = None;
-        }
-        is_scraped
+        let unread = self.unread.fetch_add(1, Ordering::Relaxed);
+        unread < UNREAD_MAX || unread.is_multiple_of(UNREAD_PERIOD)
     }
 
     /// Publishes a new measurement.
@@ -96,20 +95,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn measures_only_while_scraped() {
+    fn measures_less_often_without_scrapes() {
         let metrics = LagMetrics::default();
         let text = || {
             let mut text = String::new();
             metrics.write(&mut text);
             text
         };
+        assert!(text().starts_with("# Consumer lag collection is starting"));
         metrics.set(vec![GroupLag { group: "g".to_owned(), ..GroupLag::default() }]);
-        assert!(text().contains("consumergroup=\"g\""));
         assert!((0..UNREAD_MAX).all(|_| metrics.should_measure()));
-        assert!(!metrics.should_measure());
-        let paused = text();
-        assert!(paused.starts_with("# Consumer lag collection is starting"), "{paused}");
-        assert!(!paused.contains("consumergroup="), "stale values must not be reported");
-        assert!(metrics.should_measure());
+        assert_eq!((0..10 * UNREAD_PERIOD).filter(|_| metrics.should_measure()).count(), 10);
+        assert!(text().contains("consumergroup=\"g\""), "the first scrape needs lag series");
+        assert!((0..UNREAD_MAX).all(|_| metrics.should_measure()));
     }
 }

@@ -38,15 +38,13 @@ const CONSUMER: i32 = -1;
 
 type Partition = (Arc<str>, i32);
 
-/// Periodically measures this broker's groups while its metrics are being scraped.
+/// Periodically measures this broker's groups, less often while its metrics are not scraped.
 pub async fn measure_lag(node: Arc<Node>) {
     let mut meter = LagMeter::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
         if node.monitoring.metrics.lags.should_measure() {
             measure(&node, &mut meter).await;
-        } else {
-            meter = LagMeter::default();
         }
     }
 }
