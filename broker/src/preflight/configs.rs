@@ -168,13 +168,11 @@ fn check_override<'a>(
             return Some(report.block(category(name), name, &message));
         }
     };
-    let is_default = definition.is_default(&value);
-    if let Support::Inert(reason) = definition.support {
-        if is_default {
-            return None;
-        }
+    if matches!(definition.support, Support::Inert(_)) {
+        let reason = definition.inert_reason(&value)?;
         return Some(report.warn(Category::Config, name, &no_effect(reason)));
     }
+    let is_default = definition.is_default(&value);
     let matches_file = live.file().get(name).map_or(is_default, |file| *file == value);
     if scope == Scope::Broker && !matches_file && check_dynamic(name, false).is_err() {
         let message = "Barnabas reads this config only from the properties file. Copy its dynamic \

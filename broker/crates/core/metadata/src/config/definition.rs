@@ -2,6 +2,9 @@
 
 use super::{ConfigType, Validator, Value};
 
+/// The key store and trust store formats that a broker reads.
+const STORE_TYPES: [&str; 3] = ["JKS", "PEM", "PKCS12"];
+
 /// A config definition: Apache Kafka's `ConfigDef.ConfigKey` plus this broker's support level.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ConfigDef {
@@ -81,6 +84,15 @@ impl ConfigDef {
             value
         };
         parse(text) == self.default.and_then(parse)
+    }
+
+    /// Why the value `text` has no effect, unless the broker behaves as it asks anyway.
+    #[must_use]
+    pub fn inert_reason(&self, text: &str) -> Option<&'static str> {
+        let Support::Inert(reason) = self.support else { return None };
+        let is_detected = matches!(self.name, "ssl.keystore.type" | "ssl.truststore.type")
+            && STORE_TYPES.iter().any(|format| format.eq_ignore_ascii_case(text.trim()));
+        (!is_detected && !self.is_default(text)).then_some(reason)
     }
 
     /// Whether the value can change while the broker runs.

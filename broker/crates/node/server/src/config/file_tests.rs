@@ -144,6 +144,17 @@ fn reports_non_default_inert_settings() {
 }
 
 #[test]
+fn reports_only_unreadable_store_types() {
+    for name in ["ssl.keystore.type", "listener.name.client.ssl.truststore.type"] {
+        for (format, expected) in [("PEM", 0), ("JKS", 0), ("pkcs12", 0), ("BCFKS", 1)] {
+            let line = format!("{name}={format}");
+            let config = load_with(&line).expect("config should be valid");
+            assert_eq!(config.settings().inert().count(), expected, "{line}");
+        }
+    }
+}
+
+#[test]
 fn ignores_unknown_listener_settings_except_restrictions() {
     let jaas = format!("listener.name.old.plain.sasl.jaas.config={PLAIN} user_old=x;");
     assert_eq!(

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use barnabas_metadata::config::{
-    ConfigError, ConfigType, Scope, Support, Value, canonical, check, definition, find,
+    ConfigError, ConfigType, Scope, Value, canonical, check, definition, find,
     foreign_config_reason, lookup, repeated_items,
 };
 use barnabas_properties::{JavaOptions, broken_continuation, decode, decode_as_java};
@@ -222,12 +222,8 @@ impl Settings {
     /// Settings that have no effect, with the reason.
     pub fn inert(&self) -> impl Iterator<Item = (&str, &'static str)> {
         let inert_values = self.values.iter().filter_map(|(name, value)| {
-            let found = find(Scope::Broker, name).ok()?;
-            let changed = !found.is_default(value);
-            match found.support {
-                Support::Inert(reason) if changed => Some((name.as_str(), reason)),
-                _ => None,
-            }
+            let reason = find(Scope::Broker, name).ok()?.inert_reason(value)?;
+            Some((name.as_str(), reason))
         });
         inert_values.chain(self.ignored.iter().map(|(name, reason)| (name.as_str(), *reason)))
     }
