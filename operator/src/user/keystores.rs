@@ -5,6 +5,7 @@ use std::slice;
 use barnabas_security::sasl::{self, random_text};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
+use serde_json::{Map, Value, json};
 
 use super::secret::{CA_BUNDLE, CERTIFICATE, KEY, stored_certificate, text};
 use crate::pkcs12::{Error, key_store, trust_store};
@@ -14,7 +15,7 @@ const PASSWORD: &str = "p12.password";
 const TRUST_STORE: &str = "ca.p12";
 const KEY_STORE: &str = "user.p12";
 /// The keys that [`add`] writes.
-pub(super) const KEYS: [&str; 3] = [PASSWORD, TRUST_STORE, KEY_STORE];
+const KEYS: [&str; 3] = [PASSWORD, TRUST_STORE, KEY_STORE];
 
 /// Adds the stores to a Secret. Stores in `found` are reused while their certificates are
 /// unchanged, because encoding is not deterministic and would cause needless updates.
@@ -46,6 +47,16 @@ pub(super) fn add(
         put(desired, KEY_STORE, store);
     }
     Ok(())
+}
+
+/// A merge patch that removes the stores that `desired` omits, if `found` has any. Server-side
+/// apply leaves keys that another manager also owns, as after a restore.
+#[must_use]
+pub(super) fn removal(found: &Secret, desired: &Secret) -> Option<Value> {
+    let has = |secret: &Secret, key: &str| secret.data.iter().any(|it| it.contains_key(key));
+    let stale = KEYS.into_iter().filter(|key| has(found, key) && !has(desired, key));
+    let data: Map<String, Value> = stale.map(|key| (key.to_owned(), Value::Null)).collect();
+    (!data.is_empty()).then(|| json!({"data": data}))
 }
 
 /// The existing store, if its inputs are unchanged.

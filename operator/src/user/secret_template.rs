@@ -46,19 +46,15 @@ pub(super) fn is_applied(found: &Secret, desired: &Secret) -> bool {
         && is_same(ANNOTATION_KEYS, found.annotations(), desired.annotations())
 }
 
-/// A merge patch that removes the entries of an earlier template and the `optional` keys that are
-/// no longer wanted, if there are any.
+/// A merge patch that removes the entries of an earlier template, if there are any.
 #[must_use]
-pub(super) fn removal(found: &Secret, desired: &Secret, optional: &[&str]) -> Option<Value> {
-    let has = |secret: &Secret, key: &str| secret.data.iter().any(|it| it.contains_key(key));
-    let stale = optional.iter().filter(|key| has(found, key) && !has(desired, key));
-    let data: Map<String, Value> = stale.map(|key| ((*key).to_owned(), Value::Null)).collect();
+pub(super) fn removal(found: &Secret, desired: &Secret) -> Option<Value> {
     let lists = [LABEL_KEYS, ANNOTATION_KEYS];
     let lists = lists.into_iter().filter(|list| found.annotations().contains_key(*list));
     let labels = nulls(keys(found, LABEL_KEYS), desired.labels());
     let annotations = nulls(keys(found, ANNOTATION_KEYS).chain(lists), desired.annotations());
-    (!labels.is_empty() || !annotations.is_empty() || !data.is_empty())
-        .then(|| json!({"metadata": {"labels": labels, "annotations": annotations}, "data": data}))
+    (!labels.is_empty() || !annotations.is_empty())
+        .then(|| json!({"metadata": {"labels": labels, "annotations": annotations}}))
 }
 
 fn keys<'a>(secret: &'a Secret, list: &str) -> impl Iterator<Item = &'a str> + use<'a> {
@@ -73,8 +69,6 @@ fn nulls<'a>(keys: impl Iterator<Item = &'a str>, desired: &Entries) -> Map<Stri
 
 #[cfg(test)]
 mod tests {
-    use k8s_openapi::ByteString;
-
     use super::*;
 
     fn secret(template: Value) -> Secret {
@@ -101,14 +95,13 @@ mod tests {
         let labels = json!({"a": "1", "b": "1", "own": "user"});
         let mut found = secret(json!({"labels": labels, "annotations": {"c": "1"}}));
         assert_eq!(found.labels()["own"], "operator");
-        assert_eq!(removal(&found, &found, &[]), None);
+        assert_eq!(removal(&found, &found), None);
         found.annotations_mut().insert("foreign".to_owned(), String::new());
         let expected = json!({"metadata": {
             "labels": {"b": null},
             "annotations": {"c": null, ANNOTATION_KEYS: null},
-        }, "data": {"ca.p12": null}});
-        found.data = Some(["ca.p12", "ca.crt"].map(|it| (it.into(), ByteString::default())).into());
+        }});
         let desired = secret(json!({"labels": {"a": "2"}}));
-        assert_eq!(removal(&found, &desired, &["ca.p12", "user.p12"]), Some(expected));
+        assert_eq!(removal(&found, &desired), Some(expected));
     }
 }

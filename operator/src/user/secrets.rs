@@ -87,6 +87,8 @@ pub(super) struct PreparedSecret {
     desired: Secret,
     /// See [`secret_template::removal`].
     removal: Option<Value>,
+    /// See [`keystores::removal`].
+    store_removal: Option<Value>,
     /// See [`config_hashes`].
     config_hash: u64,
     /// Whether the Secret does not exist yet.
@@ -328,13 +330,13 @@ async fn prepare(
     }
     let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &desired));
     let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
-    let removal = found
-        .as_ref()
-        .and_then(|found| secret_template::removal(found, &desired, &keystores::KEYS));
+    let removal = found.as_ref().and_then(|found| secret_template::removal(found, &desired));
+    let store_removal = found.as_ref().and_then(|found| keystores::removal(found, &desired));
     Ok(Ok(PreparedSecret {
         credential,
         desired,
         removal,
+        store_removal,
         config_hash,
         is_new,
         is_written,
@@ -479,17 +481,23 @@ pub(super) async fn store(
     let name = prepared.desired.name_any();
     let namespace = prepared.desired.namespace().unwrap_or_default();
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespace);
-    if let Some(removal) = &prepared.removal {
-        let parameters = PatchParams { dry_run, ..PatchParams::default() };
-        if let Err(error) = api.patch(&name, &parameters, &Patch::Merge(removal)).await {
-            return rejected(&name, error).map(Some);
-        }
+    let parameters = PatchParams { dry_run, ..PatchParams::default() };
+    if let Some(removal) = &prepared.removal
+        && let Err(error) = api.patch(&name, &parameters, &Patch::Merge(removal)).await
+    {
+        return rejected(&name, error).map(Some);
     }
     let write = SecretWrite { is_new: prepared.is_new, dry_run };
-    match apply_secret(&api, prepared.desired.clone(), write).await {
-        Err(error) => rejected(&name, error).map(Some),
-        Ok(()) => Ok(None),
+    if let Err(error) = apply_secret(&api, prepared.desired.clone(), write).await {
+        return rejected(&name, error).map(Some);
     }
+    // Each change of the data can restart pods. After the apply, this is usually not a change.
+    if let Some(removal) = &prepared.store_removal
+        && let Err(error) = api.patch(&name, &parameters, &Patch::Merge(removal)).await
+    {
+        return rejected(&name, error).map(Some);
+    }
+    Ok(None)
 }
 
 /// Erases the credentials in a deleted user's Secret if it will not be garbage-collected. Otherwise
@@ -533,6 +541,9 @@ fn rejected(name: &str, error: Error) -> kube::Result<UserStep> {
 
 #[cfg(test)]
 mod tests {
+    use std::future::ready;
+    use std::sync::{Arc, Mutex};
+
     use k8s_openapi::ByteString;
     use serde_json::json;
 
@@ -541,7 +552,44 @@ mod tests {
     use super::super::step::UserChange;
     use super::super::validate::validate;
     use super::*;
+    use crate::fake::http::{self, Request};
+    use crate::fake::store::ObjectStore;
     use crate::user::client_config::ClientConnection;
+
+    #[tokio::test]
+    async fn omitting_stores_changes_secret_once_unless_restored() {
+        let user = resource(&json!({}), &json!({}));
+        let desired = secret(&user, &ClientConnection::default(), &Credential::Token);
+        let mut older = desired.clone();
+        older.data.as_mut().unwrap().remove("sasl.mechanism").unwrap();
+        keystores::add(&mut older, None, || [7; 32]).unwrap();
+        let prepared = |secret: &Secret| PreparedSecret {
+            credential: Credential::Token,
+            desired: secret.clone(),
+            removal: None,
+            store_removal: keystores::removal(&older, secret),
+            config_hash: 0,
+            is_new: false,
+            is_written: false,
+            is_added: false,
+            rotation_state: None,
+        };
+        for (is_restored, changes) in [(false, 1), (true, 2)] {
+            let objects = Arc::new(Mutex::new(ObjectStore::default()));
+            let shared = Arc::clone(&objects);
+            let client = http::client(move |it: Request| ready(shared.lock().unwrap().handle(&it)));
+            if is_restored {
+                objects.lock().unwrap().put("secrets", json!(older));
+            } else {
+                assert_eq!(store(&client, &prepared(&older), false).await.unwrap(), None);
+            }
+            let before = objects.lock().unwrap().version;
+            assert_eq!(store(&client, &prepared(&desired), false).await.unwrap(), None);
+            let objects = objects.lock().unwrap();
+            assert_eq!(objects.version - before, changes);
+            assert_eq!(objects.get("secrets", "app").unwrap()["data"], json!(desired.data));
+        }
+    }
 
     #[test]
     fn secret_conflict_blocks_only_one_user() {
