@@ -30,6 +30,7 @@ pub(crate) enum Client {
     #[default]
     Java,
     /// kcat, and clients for Python, Go, .NET and others that use librdkafka.
+    #[value(alias = "python")]
     Librdkafka,
     /// Spring Boot application.properties.
     Spring,
@@ -336,6 +337,11 @@ mod tests {
             .with("bootstrap.servers", "a:1,b:2".to_owned())
             .with("ssl.truststore.type", "PEM".to_owned())
             .with("ssl.truststore.certificates", "BEGIN\nabc\nEND".to_owned())
+    }
+
+    #[test]
+    fn python_means_librdkafka() {
+        assert_eq!(Client::from_str("python", false), Ok(Client::Librdkafka));
     }
 
     #[test]
