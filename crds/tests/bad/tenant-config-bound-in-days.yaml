@@ -1,4 +1,4 @@
-# rejected: spec.topicConfigs[0] in body should match
+# rejected: should match
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {name: teams}
