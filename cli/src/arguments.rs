@@ -28,6 +28,7 @@ use crate::strimzi::ImportStrimzi;
 use crate::tenant::TenantCommand;
 use crate::top::TopCommand;
 use crate::topic::TopicCommand;
+use crate::transaction::TransactionCommand;
 use crate::ui::Ui;
 use crate::user::UserCommand;
 use crate::why::Why;
@@ -81,6 +82,9 @@ pub(crate) enum Command {
     /// Manage consumer groups.
     #[command(subcommand)]
     Group(GroupCommand),
+    /// List transactional IDs, and delete idle ones.
+    #[command(subcommand)]
+    Transaction(TransactionCommand),
     /// Manage topic, broker and group configs.
     #[command(subcommand)]
     Config(ConfigCommand),

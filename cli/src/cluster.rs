@@ -2,6 +2,7 @@
 
 mod configs;
 pub(crate) mod health;
+mod sizes;
 
 use std::ops::Deref;
 use std::sync::Arc;

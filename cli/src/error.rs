@@ -127,7 +127,10 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     }
     let needs_schema = *code == ErrorCode::INVALID_RECORD && message.contains("schema id");
     let encode = "To encode JSON with a schema, use `barnabas produce --encode` or --encode-key.";
-    match needs_schema.then_some(encode).or(hint_for(*code)) {
+    let is_unexplained = *code == ErrorCode::POLICY_VIOLATION && message.is_empty();
+    let limit =
+        is_unexplained.then_some("`barnabas tenant usage` shows whether a limit caused this.");
+    match needs_schema.then_some(encode).or(limit).or(hint_for(*code)) {
         Some(hint) => format!("{text}\n{hint}"),
         None => text,
     }
@@ -169,6 +172,7 @@ fn hint_for(code: ErrorCode) -> Option<&'static str> {
         }
         ErrorCode::TOPIC_ALREADY_EXISTS => "Use `barnabas topic alter` to change it.",
         ErrorCode::GROUP_ID_NOT_FOUND => "Use `barnabas group list` to list groups.",
+        ErrorCode::TRANSACTIONAL_ID_NOT_FOUND => "Use `barnabas transaction list` to list IDs.",
         ErrorCode::OFFSET_OUT_OF_RANGE => {
             "The partition was truncated below the current position. Run the command again."
         }
@@ -212,6 +216,12 @@ mod tests {
             text,
             "orders: TOPIC_ALREADY_EXISTS: why\nUse `barnabas topic alter` to change it."
         );
+    }
+
+    #[test]
+    fn policy_violation_without_message_leads_to_tenant_usage() {
+        let error = Rejection::check("g", ErrorCode::POLICY_VIOLATION, None).unwrap_err();
+        assert!(Error::from(error).to_string().contains("barnabas tenant usage"));
     }
 
     #[test]

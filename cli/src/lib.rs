@@ -73,6 +73,7 @@ mod text;
 mod tips;
 mod top;
 mod topic;
+mod transaction;
 mod ui;
 mod undo;
 mod user;
@@ -204,6 +205,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
             Box::pin(schema::run(&arguments.connection.registry().await?, command)).await
         }
         Command::Group(command) => group::run(&cluster().await?, command, arguments.output).await,
+        Command::Transaction(it) => Box::pin(transaction::run(&cluster().await?, it)).await,
         Command::Config(command) => config::run(&cluster().await?, command).await,
         Command::Acl(command) => acl::run(&cluster().await?, command).await,
         Command::User(command) => user::run(&arguments.connection, command).await,

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use barnabas_client::cluster::ClientError;
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
+use barnabas_metadata::tenant::{Limit, Tenant, TenantOption, TopicPolicy};
 use barnabas_metadata::usage::is_per_broker;
 use barnabas_wire::ErrorCode;
 use clap::Subcommand;
@@ -84,7 +84,10 @@ pub(crate) enum TenantCommand {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Show current usage against limits. Per-broker limits show the busiest broker.
+    /// Show current usage against limits, and how long ago each limit last rejected a request.
+    ///
+    /// Per-broker limits show the busiest broker. `policy` stands for all rules and limits on
+    /// topics.
     Usage {
         /// Tenant name (default: all that you may describe).
         #[arg(value_name = "TENANT")]
@@ -160,7 +163,7 @@ fn describe(tenant: &Tenant) -> Report {
         limits.push([json!(limit.key()), json!(value), json!(usage::scope(limit.key()))]);
     }
     let mut policy = Table::new(&["rule", "value"]);
-    for (rule, value) in rules(&tenant.policy) {
+    for (rule, value) in rules(tenant) {
         policy.push([json!(rule), json!(value)]);
     }
     let mut report = Report::from_table("tenants", summary(std::slice::from_ref(tenant)));
@@ -180,7 +183,7 @@ async fn create(cluster: &Cluster, tenant: &Tenant, grants: bool, dry_run: bool)
     if let Some(error) = rehearsal.failures.into_iter().next() {
         return Err(error);
     }
-    let mut notes = pitfalls(tenant, &all, &live_brokers(cluster).await?);
+    let mut notes = warnings(cluster, None, tenant, &all).await?;
     notes.extend(grant::open_ended(tenant).filter(|_| grants));
     let mut changes = Changes::new("created", dry_run);
     let raises_level = note_extensions_level(cluster, "tenant", &mut changes).await?;
@@ -233,8 +236,18 @@ pub(crate) fn explain_old_controller(mut error: ClientError) -> ClientError {
     error
 }
 
-async fn live_brokers(cluster: &Cluster) -> Result<Vec<i32>> {
-    Ok(cluster.metadata(Some(&[])).await?.brokers.into_keys().collect())
+async fn warnings(
+    cluster: &Cluster,
+    old: Option<&Tenant>,
+    new: &Tenant,
+    all: &[Tenant],
+) -> Result<Vec<String>> {
+    let live_brokers: Vec<i32> = cluster.metadata(Some(&[])).await?.brokers.into_keys().collect();
+    let mut notes = pitfalls(new, all, &live_brokers);
+    if let Ok(used) = Box::pin(usage::expected(cluster, old, new)).await {
+        notes.extend(usage::warnings(new, &used));
+    }
+    Ok(notes)
 }
 
 async fn alter(
@@ -251,10 +264,7 @@ async fn alter(
         changes.skip(name, "unchanged");
         return Ok(changes.report());
     }
-    let mut notes = pitfalls(&new, &all, &live_brokers(cluster).await?);
-    for used in Box::pin(cluster.tenant_usage(Some(name))).await.unwrap_or_default() {
-        notes.extend(usage::warnings(&new, &used));
-    }
+    let notes = warnings(cluster, Some(old), &new, &all).await?;
     if !dry_run {
         cluster.replace_tenant(old, &new).await?;
         await_visible(cluster, name, Some(&new)).await;
@@ -334,6 +344,13 @@ fn pitfalls(tenant: &Tenant, all: &[Tenant], live_brokers: &[i32]) -> Vec<String
         if members.is_empty() {
             notes.push(format!("{} has no effect without {flag}", limit.key()));
         }
+    }
+    if tenant.has(TenantOption::ExpireTransactionalIds) {
+        let text = match tenant.limit(Limit::TransactionalIds) {
+            Some(_) => "an expired transactional ID no longer fences its old producer",
+            None => "--expire-transactional-ids has no effect without the limit transactionalIds",
+        };
+        notes.push(text.to_owned());
     }
     if tenant.topic_prefixes.is_empty() && tenant.policy != TopicPolicy::default() {
         notes.push("topic rules have no effect without --prefix".to_owned());

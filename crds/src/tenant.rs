@@ -99,7 +99,12 @@ pub fn allowed_config(entry: &str) -> Option<String> {
     validation = Rule::new(
         "!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas"
     )
-    .message("minReplicas must not exceed maxReplicas: correct one of them")
+    .message("minReplicas must not exceed maxReplicas: correct one of them"),
+    validation = Rule::new(
+        "!has(self.expireTransactionalIds) || !self.expireTransactionalIds || \
+         has(self.limits) && 'transactionalIds' in self.limits"
+    )
+    .message("expireTransactionalIds applies only at a limit: set limits.transactionalIds")
 )]
 pub struct KafkaTenantSpec {
     /// The KafkaCluster to grant access to. It must be in the same namespace as this resource.
@@ -149,7 +154,8 @@ pub struct KafkaTenantSpec {
 
     /// The configs that the tenant's KafkaTopics may set. By default, all are allowed. An integer
     /// config can have bounds, as in `segment.bytes=50Mi..1Gi` or `retention.ms=..604800000`. The
-    /// default minimum is 0, which excludes the unlimited value -1.
+    /// default minimum is 0, which excludes the unlimited value -1. A topic can always set a config
+    /// to the brokers' default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 64), regex(pattern = CONFIG_PATTERN)))]
     pub topic_configs: Option<Vec<String>>,
@@ -198,6 +204,17 @@ pub struct KafkaTenantSpec {
     /// `extensions: Enabled` in the KafkaCluster. Unsetting either revokes those ACLs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_topic_admin: bool,
+
+    /// Lets the tenant's users read the broker configs that ksqlDB needs: `authorizer.class.name`,
+    /// `default.replication.factor`, `delete.topic.enable` and `num.partitions`. Needs `extensions:
+    /// Enabled` in the KafkaCluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_broker_configs: bool,
+
+    /// At `limits.transactionalIds`, deletes the IDs that have been idle longest, after at least
+    /// `transaction.max.timeout.ms`. A deleted ID no longer fences its old producer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expire_transactional_ids: bool,
 
     /// Assigns OIDC subjects and groups to the selected namespaces, whose KafkaUsers can then give
     /// them ACLs. Their traffic counts towards the namespace. If an identity is listed twice, the
@@ -285,6 +302,10 @@ pub struct TenantGrant {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_topic_admin: bool,
 
+    /// Whether `allowBrokerConfigs` is set.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_broker_configs: bool,
+
     /// What KafkaConnects may run and read. Absent if they are not allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connect: Option<TenantConnect>,
@@ -355,6 +376,7 @@ impl KafkaTenantSpec {
             min_replicas: self.min_replicas,
             max_replicas: self.max_replicas,
             allow_topic_admin: self.allow_topic_admin,
+            allow_broker_configs: self.allow_broker_configs,
             connect: self.connect.clone(),
         }
     }

@@ -4,10 +4,11 @@
 //! decides whether it follows what is [`Served`], the request, or the safer of the two.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_crds::cluster::{Extensions, HttpApi, Listener, NetworkPolicyMode};
+use barnabas_crds::config::defaults::with_defaults;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use barnabas_metadata::config::{Scope, find};
 use kube::api::ObjectMeta;
@@ -173,6 +174,13 @@ impl ClusterView {
         let brokers = self.pools().values().map(BTreeSet::len).sum::<usize>().max(1);
         let replicas = self.served.defaults.replicas.min(brokers.try_into().unwrap_or(i16::MAX));
         TopicDefaults { replicas, ..self.served.defaults }
+    }
+
+    /// The requested broker configs, with the operator's defaults. Brokers that enforce tenants
+    /// also check topics against the configs that they run with.
+    pub(crate) fn broker_configs(&self) -> BTreeMap<String, String> {
+        let brokers = self.pools().values().map(BTreeSet::len).sum::<usize>();
+        with_defaults(&self.resource.spec.broker_configs(), brokers.try_into().unwrap_or(i32::MAX))
     }
 
     /// The keys of the admitted `spec.config`.

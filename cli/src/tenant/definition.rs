@@ -3,7 +3,7 @@
 use barnabas_crds::quantity::{self, Quantity};
 use barnabas_crds::tenant::allowed_config;
 use barnabas_metadata::config::{ConfigType, Scope, lookup};
-use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
+use barnabas_metadata::tenant::{Limit, Tenant, TenantOption, TopicPolicy};
 use clap::Args;
 
 use crate::error::{Error, Result};
@@ -18,6 +18,11 @@ const BROKERS: &str = "allowed-brokers";
 const DEFAULT_BROKERS: &str = "default-brokers";
 /// The flags of the topic rules.
 const RULES: [&str; 5] = [CONFIGS, MIN_REPLICAS, MAX_REPLICAS, BROKERS, DEFAULT_BROKERS];
+/// The flags of the options.
+const OPTIONS: [(&str, TenantOption); 2] = [
+    ("allow-broker-configs", TenantOption::AllowBrokerConfigs),
+    ("expire-transactional-ids", TenantOption::ExpireTransactionalIds),
+];
 /// Stands for the empty prefix, which an unset shell variable must not yield.
 const EVERY_NAME: &str = "*";
 /// Stands for the empty list.
@@ -64,6 +69,13 @@ pub(crate) struct Definition {
     /// Comma-separated brokers for topics without a manual assignment.
     #[arg(long, value_name = "IDS", value_parser = brokers)]
     default_brokers: Option<List<i32>>,
+    /// Let the principals read the few broker configs that ksqlDB needs.
+    #[arg(long)]
+    allow_broker_configs: bool,
+    /// At the limit `transactionalIds`, delete the IDs that have been idle longest, after at least
+    /// `transaction.max.timeout.ms`.
+    #[arg(long)]
+    expire_transactional_ids: bool,
 }
 
 #[derive(Debug, Default, PartialEq, Args)]
@@ -76,7 +88,7 @@ pub(crate) struct Alteration {
     /// Topic or group prefix to remove (repeatable).
     #[arg(long, value_name = "PREFIX", value_parser = prefix)]
     remove_prefix: Vec<String>,
-    /// Limit or topic rule to remove (repeatable), such as `partitions` or `min-replicas`.
+    /// Limit, topic rule or option to remove (repeatable), such as `partitions` or `min-replicas`.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = setting)]
     unset: Vec<String>,
     /// Remove everything that the other flags do not specify.
@@ -100,6 +112,10 @@ impl Definition {
         if let Some((limit, _)) = self.limit.iter().find(|it| tenant.limit(it.0) != Some(it.1)) {
             return Err(Error::Usage(format!("{} is repeated: specify one value", limit.key())));
         }
+        let options = &mut tenant.options;
+        options.extend(self.allow_broker_configs.then_some(TenantOption::AllowBrokerConfigs));
+        options
+            .extend(self.expire_transactional_ids.then_some(TenantOption::ExpireTransactionalIds));
         let old = tenant.policy;
         tenant.policy = TopicPolicy {
             configs: self.allowed_configs.clone().map(|it| it.0).or(old.configs),
@@ -136,6 +152,9 @@ impl Alteration {
         new.policy.max_replicas.take_if(|_| !keeps(&self.unset, MAX_REPLICAS));
         new.policy.brokers.take_if(|_| !keeps(&self.unset, BROKERS));
         new.policy.default_brokers.take_if(|_| !keeps(&self.unset, DEFAULT_BROKERS));
+        for (_, option) in OPTIONS.iter().filter(|(flag, _)| !keeps(&self.unset, flag)) {
+            new.options.remove(option);
+        }
         self.definition.add_to(new)
     }
 }
@@ -151,12 +170,22 @@ pub(super) fn with_definition(undo: Undo, tenant: &Tenant) -> Undo {
     ];
     let options =
         lists.into_iter().flat_map(|(flag, all)| all.into_iter().map(move |it| (flag, it)));
-    let options = options.chain(rules(&tenant.policy));
-    options.fold(undo.argument(&tenant.name), |undo, (flag, value)| undo.option(flag, value))
+    let undo = option_flags(tenant).fold(undo.argument(&tenant.name), Undo::flag);
+    let options = options.chain(topic_rules(&tenant.policy));
+    options.fold(undo, |undo, (flag, value)| undo.option(flag, value))
 }
 
-/// The flags and values of the rules that are set.
-pub(super) fn rules(policy: &TopicPolicy) -> Vec<(&'static str, String)> {
+/// The flags and values of the topic rules and options that are set.
+pub(super) fn rules(tenant: &Tenant) -> impl Iterator<Item = (&'static str, String)> {
+    let options = option_flags(tenant).map(|flag| (flag, true.to_string()));
+    topic_rules(&tenant.policy).into_iter().chain(options)
+}
+
+fn option_flags(tenant: &Tenant) -> impl Iterator<Item = &'static str> {
+    OPTIONS.into_iter().filter_map(|(flag, option)| tenant.has(option).then_some(flag))
+}
+
+fn topic_rules(policy: &TopicPolicy) -> Vec<(&'static str, String)> {
     let all = [
         (CONFIGS, policy.configs.as_deref().map(joined)),
         (MIN_REPLICAS, policy.min_replicas.map(|it| it.to_string())),
@@ -235,7 +264,7 @@ fn amount(text: &str) -> Option<u64> {
 }
 
 fn setting(name: &str) -> Parsed<String> {
-    let known: Vec<&str> = Limit::ALL.map(Limit::key).into_iter().chain(RULES).collect();
+    let known = [&Limit::ALL.map(Limit::key)[..], &RULES, &OPTIONS.map(|(flag, _)| flag)].concat();
     if known.contains(&name) { Ok(name.to_owned()) } else { Err(unknown(name, &known)) }
 }
 

@@ -29,6 +29,15 @@ fn changes_only_what_flags_name() {
 }
 
 #[test]
+fn keeps_options_until_unset() {
+    let old = shop("--allow-broker-configs --expire-transactional-ids").unwrap();
+    let options = |flags| Vec::from_iter(altered(&old, flags).unwrap().options);
+    assert_eq!(options(EXAMPLE), TenantOption::ALL);
+    assert_eq!(options("--unset allow-broker-configs"), [TenantOption::ExpireTransactionalIds]);
+    assert_eq!(options("--replace --allow-broker-configs"), [TenantOption::AllowBrokerConfigs]);
+}
+
+#[test]
 fn parses_quantities() {
     let parsed = |it: &str| shop(&format!("--limit topics={it}")).ok()?.limit(Limit::Topics);
     let expected = [0, 2_000, 1 << 30, 3 << 39, 1_000_000_u64].map(Some);

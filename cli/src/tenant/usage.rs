@@ -4,10 +4,15 @@ use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::usage::{Level, TenantUsage, Usage, is_per_broker};
 use serde_json::json;
 
+use crate::cluster::Cluster;
+use crate::error::Result;
 use crate::output::Table;
 
+const COLUMNS: &[&str] =
+    &["name", "of", "scope", "used", "limit", "percent", "status", "rejectedSecondsAgo"];
+
 pub(super) fn table(tenants: &[TenantUsage]) -> Table {
-    let mut table = Table::new(&["name", "of", "scope", "used", "limit", "percent", "status"]);
+    let mut table = Table::new(COLUMNS);
     for tenant in tenants {
         for it in Usage::of(tenant) {
             table.push([
@@ -18,10 +23,40 @@ pub(super) fn table(tenants: &[TenantUsage]) -> Table {
                 json!(it.limit),
                 json!(it.percent()),
                 json!(it.status()),
+                json!(it.rejected_seconds_ago),
             ]);
         }
     }
     table
+}
+
+/// The usage that `new` will have. The brokers have measured only the prefixes of `old`, so the
+/// usage of other prefixes is estimated from the topics and their sizes on the leaders' volumes.
+pub(super) async fn expected(
+    cluster: &Cluster,
+    old: Option<&Tenant>,
+    new: &Tenant,
+) -> Result<TenantUsage> {
+    let measured = match old {
+        Some(old) => Box::pin(cluster.tenant_usage(Some(&old.name))).await?.pop(),
+        None => None,
+    };
+    let mut usage = measured.unwrap_or_default();
+    if new.limits.is_empty() || old.is_some_and(|old| old.topic_prefixes == new.topic_prefixes) {
+        return Ok(usage);
+    }
+    let mut metadata = cluster.metadata(None).await?;
+    metadata.topics.retain(|name, topic| {
+        !topic.is_internal && new.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
+    });
+    let partitions: usize = metadata.topics.values().map(|topic| topic.partitions.len()).sum();
+    let bytes: i64 = cluster.leader_sizes(&metadata).await.values().sum();
+    usage.used.extend([
+        (Limit::Topics, metadata.topics.len() as u64),
+        (Limit::Partitions, partitions as u64),
+        (Limit::StoredBytes, bytes.unsigned_abs()),
+    ]);
+    Ok(usage)
 }
 
 /// Describes the limits of `tenant` that its current usage has reached, or is near.

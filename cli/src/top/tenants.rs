@@ -128,7 +128,7 @@ fn push_namespaces(table: &mut Table, tenant: &DynamicObject, live: &[TenantUsag
             if usages.iter().all(|it| it.resource != resource) {
                 let limit = effective[resource].as_u64().or_else(|| limits[resource].as_u64());
                 let used = Some(namespace[resource].as_u64().unwrap_or_default());
-                usages.push(Usage { resource, used, limit });
+                usages.push(Usage { resource, used, limit, rejected_seconds_ago: None });
             }
         }
         push(table, name, tenant.metadata.name.as_deref(), &usages);

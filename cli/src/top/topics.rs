@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_wire::api::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use serde_json::json;
 
 use super::{Sampling, per_second, progress};
-use crate::cluster::{Cluster, Isolation, LATEST, Metadata, Partition};
+use crate::cluster::{Cluster, Isolation, LATEST, Partition};
 use crate::error::Result;
 use crate::output::{Format, Report, Table};
 
@@ -49,27 +48,10 @@ async fn sample(cluster: &Cluster) -> Result<Sample> {
     let metadata = cluster.metadata(None).await?;
     let requested = metadata.online_partitions().map(|partition| (partition, LATEST)).collect();
     let ends = cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
-    let request = DescribeLogDirsRequest { topics: None };
-    let bytes = bytes(&metadata, cluster.describe_log_dirs(&metadata, &request).await);
+    let bytes = cluster.leader_sizes(&metadata).await;
     let partitions: usize = metadata.topics.values().map(|topic| topic.partitions.len()).sum();
     let offline = partitions.saturating_sub(ends.len());
     Ok(Sample { ends, bytes, offline })
-}
-
-/// Returns the leader replica sizes, ignoring future replicas of log directory moves.
-fn bytes(metadata: &Metadata, responses: Vec<(i32, DescribeLogDirsResponse)>) -> PartitionValues {
-    let mut bytes = PartitionValues::new();
-    for (broker, response) in responses {
-        for topic in response.results.into_iter().flat_map(|dir| dir.topics) {
-            for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
-                let index = replica.partition_index;
-                if metadata.leader(&topic.name, index).is_ok_and(|leader| leader.id == broker) {
-                    bytes.insert((topic.name.clone(), index), replica.partition_size);
-                }
-            }
-        }
-    }
-    bytes
 }
 
 /// A row for each topic.
@@ -107,50 +89,12 @@ fn growth(
 
 #[cfg(test)]
 mod tests {
-    use barnabas_client::PeerAddress;
-    use barnabas_wire::api::describe_log_dirs::{
-        DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
-    };
-    use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
     use serde_json::Value;
 
     use super::*;
 
     fn numbers(all: &[(&str, i32, i64)]) -> PartitionValues {
         all.iter().map(|(topic, index, number)| (((*topic).to_owned(), *index), *number)).collect()
-    }
-
-    #[test]
-    fn topic_size_counts_only_leaders() {
-        let broker = |id| (id, PeerAddress { id, host: "b".to_owned(), port: 9092 });
-        let partition = |partition_index, leader_id| MetadataResponsePartition {
-            partition_index,
-            leader_id,
-            ..MetadataResponsePartition::default()
-        };
-        let topic = MetadataResponseTopic {
-            partitions: vec![partition(0, 1), partition(1, 2)],
-            ..MetadataResponseTopic::default()
-        };
-        let (brokers, topics) = ([1, 2].map(broker).into(), [("a".to_owned(), topic)].into());
-        let metadata = Metadata { brokers, topics, ..Metadata::default() };
-        let replica = |(partition_index, partition_size, is_future_key)| DescribeLogDirsPartition {
-            partition_index,
-            partition_size,
-            offset_lag: 0,
-            is_future_key,
-            uploaded_size: 0,
-        };
-        let response = |id: i32, replicas: &[(i32, i64, bool)]| {
-            let partitions = replicas.iter().copied().map(replica).collect();
-            let topics = vec![DescribeLogDirsTopic { name: "a".to_owned(), partitions }];
-            let dir = DescribeLogDirsResult { topics, ..DescribeLogDirsResult::default() };
-            let results = vec![dir];
-            (id, DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() })
-        };
-        let first = response(1, &[(0, 100, false), (1, 40, false)]);
-        let second = response(2, &[(0, 90, false), (1, 50, false), (1, 7, true)]);
-        assert_eq!(bytes(&metadata, vec![first, second]), numbers(&[("a", 0, 100), ("a", 1, 50)]));
     }
 
     #[test]

@@ -6,3 +6,6 @@ spec:
   namespaceSelector: {matchLabels: {team: shop}}
   topicPrefixes: ['{namespace}.', '_confluent-ksql-{namespace}.']
   topicConfigs: [cleanup.policy, 'segment.bytes=50Mi..']
+  allowBrokerConfigs: true
+  limits: {transactionalIds: 100}
+  expireTransactionalIds: true

@@ -1,13 +1,13 @@
 //! `barnabas tenant`, `user owner`, group ACLs, and the alert near a limit.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::cluster::until;
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
+use barnabas_testkit::{ensure, packages, process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -26,6 +26,9 @@ const MESSAGES: &[(&str, i32, &str)] = &[
     ("tenant create web --limit partitons=1", 2, "did you mean partitions?"),
     ("tenant create web --principal bob --prefix sho --grant", 2, "overlaps shop. of shop"),
     ("tenant alter shop --limit topics=1 --dry-run", 0, "uses 1 of topics=1"),
+    ("tenant create web --prefix shop.o --limit partitions=9 --dry-run", 0, "uses 40 of"),
+    ("transaction delete shop.typo", 3, "transaction list"),
+    ("transaction delete --prefix shop.", 2, "--idle"),
     ("tenant usage shpo", 3, "did you mean shop?"),
     ("tenant alter shop --limit storageBytes=1Gi --dry-run", 0, "storedBytes"),
     ("tenant delete shop --dry-run", 0, "remain"),
@@ -61,6 +64,7 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     }
     definition(&cli)?;
     usage(&cli, &broker)?;
+    transactional_ids(&cli)?;
     page.run_last(&shell, "feature downgrade")?;
     expect_row(&cli, "feature list", &disabled)?;
     let acls = cli.run("acl list alice")?;
@@ -94,7 +98,8 @@ fn definition(cli: &Cli<'_>) -> Result<()> {
         let (status, text) = (output.status, String::from_utf8_lossy(&output.stderr));
         ensure!(status.code() == Some(code) && text.contains(part), "`{line}`: {status}: {text}");
     }
-    for line in ["tenant alter shop --unset partitions --prefix web.", "tenant delete shop"] {
+    let alter = "tenant alter shop --unset partitions --prefix web. --allow-broker-configs";
+    for line in [alter, "tenant delete shop"] {
         let undo = change(&mut cli.command(line))?;
         let is_same = || cli.json("tenant describe shop").is_ok_and(|it| it == original);
         ensure!(!is_same(), "`{line}` changed nothing");
@@ -115,6 +120,26 @@ fn usage(cli: &Cli<'_>, broker: &Broker) -> Result<()> {
     prometheus.until_raised(ALERT)?;
     cli.run("tenant alter shop --limit partitions=51")?;
     prometheus.until_resolved(ALERT)
+}
+
+fn transactional_ids(cli: &Cli<'_>) -> Result<()> {
+    packages::ensure(&[("kcat", "kcat")])?;
+    for id in ["shop.a", "shop.b", "shop.c", "web.a"] {
+        let mut kcat = Command::new("kcat");
+        kcat.args(["-b", &cli.bootstrap, "-P", "-t", "shop.orders", "-X"]);
+        process::output(kcat.arg(format!("transactional.id={id}")).stdin(Stdio::null()))?;
+    }
+    for (flags, expected) in [
+        ("--prefix shop. --idle 24h", &["shop.a", "shop.b", "shop.c", "web.a"][..]),
+        ("--prefix shop. --idle 0s --dry-run", &["shop.a", "shop.b", "shop.c", "web.a"]),
+        ("shop.b", &["shop.a", "shop.c", "web.a"]),
+        ("--prefix shop. --idle 0s", &["web.a"]),
+    ] {
+        cli.run(&format!("transaction delete {flags}"))?;
+        let left = cli.json("transaction list")?;
+        ensure!(names(&left) == expected, "`transaction delete {flags}` left {left}");
+    }
+    Ok(())
 }
 
 /// Waits for a row with the fields of `expected`.

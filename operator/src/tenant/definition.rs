@@ -29,7 +29,7 @@ pub(crate) fn desired(
         }
         Vec::from_iter(all)
     });
-    let Tenant { mut limits, policy, .. } = grant.rules();
+    let Tenant { mut limits, policy, options, .. } = grant.rules();
     for rate in Limit::RATES {
         limits.entry(rate).and_modify(|it| *it = (*it).max(1));
     }
@@ -45,7 +45,7 @@ pub(crate) fn desired(
         ..policy
     };
     let name = format!("{NAME_PREFIX}{namespace}").into();
-    Tenant { name, principals, topic_prefixes, group_prefixes, limits, policy }
+    Tenant { name, principals, topic_prefixes, group_prefixes, limits, policy, options }
 }
 
 fn broker_ids(cluster: &ClusterView, pools: &[String]) -> Option<Vec<i32>> {
@@ -78,6 +78,7 @@ pub(crate) fn governs(tenant: &Tenant, principal: &str, topic: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use barnabas_crds::tenant::TenantLimits;
+    use barnabas_metadata::tenant::TenantOption;
     use serde_json::json;
 
     use super::*;
@@ -94,7 +95,7 @@ mod tests {
     fn translates_grant() {
         let spec = json!({
             "topicPrefixes": ["{namespace}.", "dev-{namespace}."], "pools": ["brokers"],
-            "connect": {"maxReplicas": 1},
+            "connect": {"maxReplicas": 1}, "allowBrokerConfigs": true,
             "limits": {"groups": 0, "producerIdRate": 0, "producerByteRate": 5},
         });
         let (mut grant, mut cluster) = (Grant::new(tenant("a", &spec), "shop"), resource());
@@ -103,6 +104,7 @@ mod tests {
         let found = desired("shop", &grant, &cluster.into(), &BTreeSet::new());
         found.validate().unwrap();
         assert_eq!(found.topic_prefixes, ["mm2-offset-syncs.shop.", "shop."]);
+        assert_eq!(found.options, [TenantOption::AllowBrokerConfigs].into());
         assert_eq!(found.policy.brokers, Some(vec![0, 1]));
         assert!(governs(&found, "User:system:serviceaccount:shop:app", "shop.a"));
         assert!(!governs(&found, "User:shop-eu.app", "shop.a"));

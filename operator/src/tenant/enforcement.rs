@@ -46,6 +46,7 @@ pub(super) fn warnings(
         let limits = spec.limits.unwrap_or_default().measured();
         inert.extend(limits.iter().filter(|it| it.1.is_some()).map(|it| it.0.to_owned()));
         inert.extend(spec.allow_topic_admin.then(|| "allowTopicAdmin".to_owned()));
+        inert.extend(spec.allow_broker_configs.then(|| "allowBrokerConfigs".to_owned()));
     }
     let mut pools = [spec.pools.as_slice(), spec.default_pools.as_slice()].concat();
     let existing = cluster.pools();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use barnabas_crds::condition::STALLED;
 use barnabas_crds::tenant::{TenantLimits, TenantUsage, allowed_config};
 use barnabas_metadata::tenant::policy::{TopicUsage, exceeds};
-use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
+use barnabas_metadata::tenant::{Limit, Tenant, TenantOption, TopicPolicy};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::grant::{Grant, Violation};
@@ -75,7 +75,12 @@ impl Grant {
             connect_topics: spec.connect.is_some(),
             ..TopicPolicy::default()
         };
-        Tenant { limits: limits.collect(), policy, ..Tenant::default() }
+        let options = [
+            spec.allow_broker_configs.then_some(TenantOption::AllowBrokerConfigs),
+            spec.expire_transactional_ids.then_some(TenantOption::ExpireTransactionalIds),
+        ];
+        let options = options.into_iter().flatten().collect();
+        Tenant { limits: limits.collect(), policy, options, ..Tenant::default() }
     }
 }
 

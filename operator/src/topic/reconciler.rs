@@ -207,8 +207,10 @@ impl TopicReconciler {
             let uses = |found: &TenantTopics| found.uses(topic.topic_name());
             self.tenant_topics.as_ref().map(uses).unwrap_or_default()
         };
+        let defaults = self.context.cluster(&self.key).map(|it| it.broker_configs());
+        let defaults = defaults.unwrap_or_default();
         let grant_request = |topic: &KafkaTopic, grant: &Grant| {
-            tenancy::grant_request(topic, grant, &usage_of(topic))
+            tenancy::grant_request(topic, grant, &usage_of(topic), &defaults)
         };
         let state = |topic: &KafkaTopic| {
             let held = usage_of(topic);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus, Placement};
+use barnabas_metadata::config::Layers;
 use barnabas_metadata::tenant::policy::TopicShape;
 use kube::ResourceExt;
 
@@ -21,7 +22,12 @@ const SUBJECT: &str = "this namespace";
 /// The topic's request against its grant. Its `actual` usage in Kafka is charged if higher, because
 /// a spec that requests less may be rejected.
 #[must_use]
-pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts) -> GrantRequest {
+pub(super) fn grant_request(
+    topic: &KafkaTopic,
+    grant: &Grant,
+    actual: &Amounts,
+    broker_configs: &BTreeMap<String, String>,
+) -> GrantRequest {
     let is_foreign = !grant.allows_topic(topic.topic_name());
     // Messages must not reveal the size of another team's topic.
     let actual = if is_foreign { Amounts::default() } else { *actual };
@@ -29,11 +35,12 @@ pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts)
     let mut amounts = Amounts::from(TopicShape { partitions, configs: &configs(topic) }.usage());
     amounts.storage_bytes = amounts.storage_bytes.max(actual.storage_bytes);
     amounts.remote_storage_bytes = amounts.remote_storage_bytes.max(actual.remote_storage_bytes);
-    GrantRequest { amounts, violations: violations(topic, grant), is_foreign }
+    let violations = violations(topic, grant, Layers::of_file(broker_configs));
+    GrantRequest { amounts, violations, is_foreign }
 }
 
 /// The violations that do not depend on other resources.
-fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
+fn violations(topic: &KafkaTopic, grant: &Grant, defaults: Layers<'_>) -> Vec<Violation> {
     let (spec, mut rules) = (&topic.spec, grant.rules());
     let mut violations = Vec::new();
     let name = topic.topic_name();
@@ -49,7 +56,8 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
     let owner = controller_of(&topic.metadata).map(|owner| owner.kind.as_str());
     rules.policy.connect_topics &= matches!(owner, Some("KafkaConnect" | "KafkaMirror"));
     let (partitions, configs) = (i64::from(spec.partitions.unwrap_or_default()), configs(topic));
-    let mut found = rules.check_topic(SUBJECT, None, TopicShape { partitions, configs: &configs });
+    let shape = TopicShape { partitions, configs: &configs };
+    let mut found = rules.check_topic(SUBJECT, None, shape, defaults);
     let factor = spec.replicas.map(|it| i16::try_from(it).unwrap_or(i16::MAX));
     found.extend(factor.and_then(|it| rules.policy.check_replicas(SUBJECT, it)));
     violations.extend(found.into_iter().map(|it| {
@@ -166,7 +174,18 @@ mod tests {
         });
         json_patch::merge(&mut resource["spec"], topic);
         let topic: KafkaTopic = serde_json::from_value(resource).unwrap();
-        grant_request(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default())
+        let defaults = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
+        let grant = Grant::new(tenant("a", grant), "shop");
+        grant_request(&topic, &grant, &Amounts::default(), &defaults)
+    }
+
+    #[test]
+    fn accepts_default_of_cluster_for_any_config() {
+        let violations = |value: i32| {
+            let topic = json!({"config": {"min.insync.replicas": value}});
+            request(&json!({"topicConfigs": []}), &topic).violations.len()
+        };
+        assert_eq!([2, 1].map(violations), [0, 1]);
     }
 
     #[test]
@@ -296,7 +315,7 @@ mod tests {
         let grant = Grant::new(tenant("a", &json!({})), "shop");
         let counted = |partitions: i64, storage_bytes: i64| {
             let actual = Amounts { partitions, storage_bytes, ..Amounts::default() };
-            let amounts = grant_request(&topic, &grant, &actual).amounts;
+            let amounts = grant_request(&topic, &grant, &actual, &BTreeMap::new()).amounts;
             (amounts.partitions, amounts.storage_bytes)
         };
         assert_eq!([counted(0, 0), counted(1, 0), counted(9, 5)], [(2, 0), (2, 0), (9, 5)]);

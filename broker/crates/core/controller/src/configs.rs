@@ -62,7 +62,7 @@ impl Controller {
                 _ => self.alter_incrementally(resource),
             };
             let result = result.and_then(|records| self.protect_copied_configs(records));
-            let result = result.and_then(|records| ledger.admit_configs(&self.state, records));
+            let result = result.and_then(|records| ledger.admit_configs(self, records));
             let (error_code, error_message) = budget.take(result);
             responses.push(AlterConfigsResourceResponse {
                 error_code,
@@ -125,7 +125,7 @@ impl Controller {
                 self.alter_resource(&resource_id, &operations)
             });
             let result = result.and_then(|records| self.protect_copied_configs(records));
-            let result = result.and_then(|records| ledger.admit_configs(&self.state, records));
+            let result = result.and_then(|records| ledger.admit_configs(self, records));
             let (error_code, error_message) = budget.take(result);
             responses.push(LegacyResult {
                 error_code,

@@ -13,7 +13,7 @@ use barnabas_metadata::tenant::Tenant;
 use barnabas_metadata::tenant::policy::{TopicShape, TopicUsage, choose_brokers, exceeds};
 use barnabas_wire::ErrorCode;
 
-use crate::ApiError;
+use crate::{ApiError, Controller};
 
 /// Usage by tenant during one request. Decreases count from the next request on, because their
 /// records may still be rejected.
@@ -24,10 +24,11 @@ impl UsageLedger {
     /// Checks the records that create or change a topic, and charges them to all of its tenants.
     pub(crate) fn admit(
         &mut self,
-        image: &Image,
+        controller: &Controller,
         topic: &str,
         records: &[MetadataRecord],
     ) -> Result<(), ApiError> {
+        let image = &controller.state;
         let mut tenants: Vec<&Arc<Tenant>> = image.tenants.of_topic(topic).collect();
         for tenant in &tenants {
             check_replicas(tenant, records)?;
@@ -43,7 +44,8 @@ impl UsageLedger {
         let growth = after.usage().growth(before.map(TopicShape::usage).unwrap_or_default());
         let mut totals = Vec::new();
         for tenant in tenants {
-            let found = tenant.check_topic(&format!("tenant {}", tenant.name), before, after);
+            let subject = format!("tenant {}", tenant.name);
+            let found = tenant.check_topic(&subject, before, after, controller.layers());
             if let Some(first) = found.into_iter().next() {
                 return Err(violation(first.message));
             }
@@ -62,13 +64,13 @@ impl UsageLedger {
     /// Like [`Self::admit`], for the config changes of one resource of any type.
     pub(crate) fn admit_configs(
         &mut self,
-        image: &Image,
+        controller: &Controller,
         records: Vec<MetadataRecord>,
     ) -> Result<Vec<MetadataRecord>, ApiError> {
         if let Some(MetadataRecord::Config(first)) = records.first()
             && first.resource_type == ConfigResourceType::Topic.value()
         {
-            self.admit(image, &first.resource_name, &records)?;
+            self.admit(controller, &first.resource_name, &records)?;
         }
         Ok(records)
     }

@@ -24,6 +24,12 @@ pub const SIGN_OUTS_RESOURCE: i8 = 68;
 /// The read-only config resource type of a broker's backup status. Must be the only resource of its
 /// request.
 pub const BACKUP_RESOURCE: i8 = 69;
+/// The write-only config resource type by which a coordinator deletes an idle transactional id.
+pub const TRANSACTIONAL_ID_RESOURCE: i8 = 70;
+
+/// Precedes a tenant's option in its definition. Release 0.4.0 cannot replay an unknown key, but
+/// keeps this as a group of an OAuth provider that does not exist.
+pub(crate) const TENANT_OPTION_PREFIX: &str = "principal=Group:oauth:(option):";
 
 /// Stands for the link of a copy that was restored as a single topic. No link can have this name.
 pub const RESTORED_LINK: &str = "(restored)";

@@ -6,7 +6,7 @@ pub mod policy;
 pub use definition::InvalidTenant;
 pub use policy::TopicPolicy;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -17,10 +17,19 @@ use crate::reserved::StoredEntry;
 pub const DEFINITION_KEY: &str = "definition";
 /// The config of a tenant's resource that makes a change conditional on the current definition.
 pub const EXPECTED_KEY: &str = "expected";
+/// The config of a transactional id's resource: the least idle time at which the id is deleted.
+pub const IDLE_MS_KEY: &str = "delete.if.idle.ms";
+/// The broker configs that [`TenantOption::AllowBrokerConfigs`] shows. ksqlDB reads them.
+pub const VISIBLE_BROKER_CONFIGS: [&str; 4] = [
+    "authorizer.class.name",
+    "default.replication.factor",
+    "delete.topic.enable",
+    "num.partitions",
+];
 /// Maximum tenants per cluster.
 pub const TENANTS_MAX: usize = 10_000;
 
-/// A set of principals and names with common limits. Grants no access.
+/// A set of principals and names with common limits. Grants no access to topics or groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tenant {
     /// Unique in the cluster.
@@ -35,6 +44,17 @@ pub struct Tenant {
     pub limits: BTreeMap<Limit, u64>,
     /// The rules for topics.
     pub policy: TopicPolicy,
+    /// The options that are turned on.
+    pub options: BTreeSet<TenantOption>,
+}
+
+/// A behavior that is off by default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TenantOption {
+    /// The principals may describe the [`VISIBLE_BROKER_CONFIGS`].
+    AllowBrokerConfigs,
+    /// At [`Limit::TransactionalIds`], the ids that have been idle longest expire early.
+    ExpireTransactionalIds,
 }
 
 /// A quantity that can be limited per tenant.
@@ -85,6 +105,12 @@ impl Tenant {
         self.limits.get(&limit).copied()
     }
 
+    /// Whether an option is turned on.
+    #[must_use]
+    pub fn has(&self, option: TenantOption) -> bool {
+        self.options.contains(&option)
+    }
+
     /// The record that creates or replaces this tenant.
     #[must_use]
     pub fn record(&self) -> MetadataRecord {
@@ -95,6 +121,20 @@ impl Tenant {
     #[must_use]
     pub fn removal(name: &str) -> MetadataRecord {
         StoredEntry::Tenant.record(name, None)
+    }
+}
+
+impl TenantOption {
+    /// Every option, in order of declaration.
+    pub const ALL: [Self; 2] = [Self::AllowBrokerConfigs, Self::ExpireTransactionalIds];
+
+    /// The name in definitions and the CRD.
+    #[must_use]
+    pub const fn key(self) -> &'static str {
+        match self {
+            Self::AllowBrokerConfigs => "allowBrokerConfigs",
+            Self::ExpireTransactionalIds => "expireTransactionalIds",
+        }
     }
 }
 

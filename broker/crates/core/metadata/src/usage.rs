@@ -18,4 +18,4 @@ pub use level::{Level, LimitUsage};
 pub use measurement::{Measurement, Meter, Reading};
 pub use reports::Reports;
 pub use reserve::{Occupancy, count_within};
-pub use summary::{TenantUsage, Usage, is_per_broker};
+pub use summary::{TOPIC_POLICY, TenantUsage, Usage, is_per_broker};

@@ -1,9 +1,11 @@
 //! The transactional ids of one `__transaction_state` partition.
 
+mod idle;
 mod requests;
 #[cfg(test)]
 mod tests;
 
+pub use idle::KeptId;
 pub use requests::{EndParams, IDS_MAX, InitParams};
 
 use std::borrow::Cow;
@@ -109,9 +111,7 @@ impl Coordinator {
                     true
                 });
             } else {
-                // Cannot fail: the id has been encoded before.
-                records.extend(tombstone(&transactional_id));
-                self.set(transactional_id, None);
+                self.remove(transactional_id, records);
             }
         }
     }
@@ -131,8 +131,7 @@ impl Coordinator {
     /// The number of transactional ids that start with `prefix`.
     #[must_use]
     pub fn count_prefixed(&self, prefix: &str) -> usize {
-        let from = self.transactions.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
-        from.take_while(|(id, _)| id.starts_with(prefix)).count()
+        self.prefixed(prefix).count()
     }
 
     /// Counts transactional ids by Kafka's state name.
@@ -239,6 +238,17 @@ impl Coordinator {
 
     fn transaction(&self, transactional_id: &str) -> Option<Cow<'_, Transaction>> {
         self.transactions.get(transactional_id).map(StoredTransaction::transaction)
+    }
+
+    fn prefixed(&self, prefix: &str) -> impl Iterator<Item = (&Arc<str>, &StoredTransaction)> {
+        let from = self.transactions.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        from.take_while(move |(id, _)| id.starts_with(prefix))
+    }
+
+    fn remove(&mut self, transactional_id: Arc<str>, records: &mut Vec<Record>) {
+        // Cannot fail: the id has been encoded before.
+        records.extend(tombstone(&transactional_id));
+        self.set(transactional_id, None);
     }
 
     /// Updates a transaction, and emits its record if `change` returns true.

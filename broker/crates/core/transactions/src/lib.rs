@@ -16,7 +16,7 @@ mod state;
 mod transaction;
 
 pub use config::Config;
-pub use coordinator::{Coordinator, EndParams, IDS_MAX, InitParams};
+pub use coordinator::{Coordinator, EndParams, IDS_MAX, InitParams, KeptId};
 pub use error::TransactionError;
 pub use producer::{NextProducer, Producer, TransactionVersion};
 pub use record::{Record, RecordError};

@@ -119,6 +119,12 @@ impl Transaction {
         }
     }
 
+    /// The wall-clock time of the last change, unless a transaction is unfinished.
+    pub(crate) fn idle_since_ms(&self) -> Option<i64> {
+        matches!(self.state, State::Empty | State::CompleteCommit | State::CompleteAbort)
+            .then_some(self.value.last_update_ms)
+    }
+
     /// Starts aborting the open transaction and fences its producer.
     ///
     /// The epoch is bumped only once. The next producer gets the following epoch (KAFKA-19367).

@@ -30,6 +30,7 @@ mod single_fetch;
 mod tenants;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod usage;
 
 pub use aborted::AbortedFilter;

@@ -30,6 +30,8 @@ pub(crate) struct Sampler {
     expiry: Option<Instant>,
     /// Used only if the brokers do not report authorized operations.
     is_cluster_denied: bool,
+    /// Whether the user belongs to a tenant, once that had to be known.
+    has_tenant: Option<bool>,
     denied_groups: BTreeMap<String, Denial>,
 }
 
@@ -106,11 +108,36 @@ impl Sampler {
                 Err(cause) => drop(snapshot.gaps.insert(Section::Moves, cause)),
             }
         } else {
-            let denied = [Section::Sizes, Section::Moves];
-            snapshot.gaps.extend(denied.map(|it| (it, denial("Describe on the cluster"))));
+            snapshot.gaps.insert(Section::Moves, denial("Describe on the cluster"));
+            Box::pin(self.add_tenant_sizes(client, &metadata, &mut snapshot)).await;
         }
         Ok(snapshot)
     }
+
+    /// Brokers show a tenant's members the sizes of its topics without a permission on the cluster.
+    async fn add_tenant_sizes(&mut self, client: &Client, metadata: &Metadata, to: &mut Snapshot) {
+        if self.has_tenant.is_none() {
+            self.has_tenant = match timed(has_tenant(client)).await {
+                Err(error) if is_denied(&error) => Some(false),
+                result => result.ok(),
+            };
+        }
+        let mut log_dirs = Vec::new();
+        if self.has_tenant == Some(true) {
+            let request = DescribeLogDirsRequest { topics: None };
+            log_dirs = client.describe_log_dirs(metadata, &request).await;
+        }
+        if log_dirs.iter().any(|(_, response)| !response.results.is_empty()) {
+            add_sizes(to, &log_dirs);
+        } else {
+            to.gaps.insert(Section::Sizes, denial("Describe on the cluster"));
+        }
+    }
+}
+
+/// Avoids an audited denial in a cluster that cannot have tenants.
+async fn has_tenant(client: &Client) -> Result<bool, ClientError> {
+    Ok(client.extensions_level().await? > Some(0) && !client.tenants().await?.is_empty())
 }
 
 /// Versions 8 to 10 report the user's operations on the cluster, without auditing a denial.

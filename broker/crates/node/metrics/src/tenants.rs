@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_metadata::tenant::Limit;
+use barnabas_metadata::usage::TOPIC_POLICY;
 
 /// The limits with their own `reason` label. All other rejections count as `policy`.
 const REASONS: [Limit; 7] = [
@@ -72,6 +73,8 @@ pub struct TenantCounters {
     pub violations: AtomicU64,
     /// In the order of [`REASONS`].
     exceeded: [AtomicU64; REASONS.len()],
+    /// The count of each reason, and the time at which that count was first seen.
+    seen: Mutex<BTreeMap<&'static str, (u64, i64)>>,
 }
 
 impl TenantCounters {
@@ -87,9 +90,23 @@ impl TenantCounters {
         self.by_reason().map(|(_, count)| count).sum()
     }
 
+    /// Dates the rejections since the previous call, so that requests need not read the clock.
+    /// Returns the seconds since the last one of each reason.
+    pub fn date_rejections(&self, now_ms: i64) -> BTreeMap<String, u64> {
+        let mut seen = self.seen.lock().unpoisoned();
+        let ages = self.by_reason().filter(|(_, count)| *count > 0).map(|(reason, count)| {
+            let last = seen.entry(reason).or_insert((count, now_ms));
+            if last.0 != count {
+                *last = (count, now_ms);
+            }
+            (reason.to_owned(), u64::try_from((now_ms - last.1) / 1_000).unwrap_or(0))
+        });
+        ages.collect()
+    }
+
     fn by_reason(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let limits = REASONS.into_iter().map(Limit::key).zip(&self.exceeded);
-        let all = limits.chain([("policy", &self.violations)]);
+        let all = limits.chain([(TOPIC_POLICY, &self.violations)]);
         all.map(|(reason, count)| (reason, count.load(Relaxed)))
     }
 }
@@ -167,4 +184,22 @@ impl TenantMetrics {
 fn write_header(text: &mut String, name: &str, help: &str) {
     let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dates_last_rejection_of_each_reason() {
+        let counters = TenantCounters::default();
+        assert!(counters.date_rejections(0).is_empty());
+        counters.rejected(Limit::Groups);
+        counters.rejected(Limit::Partitions);
+        counters.date_rejections(1_000);
+        counters.rejected(Limit::Groups);
+        counters.date_rejections(5_000);
+        let expected = [("groups".to_owned(), 4), ("policy".to_owned(), 8)];
+        assert_eq!(counters.date_rejections(9_000), expected.into());
+    }
 }

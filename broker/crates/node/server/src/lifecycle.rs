@@ -5,6 +5,7 @@ mod assign;
 mod controllers;
 mod failure_detector;
 mod heartbeat;
+mod idle_ids;
 mod publish;
 mod registration;
 pub mod unenforced;

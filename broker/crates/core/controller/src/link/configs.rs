@@ -49,7 +49,7 @@ impl Controller {
         let removed = old.keys().filter(|name| !new.contains_key(*name));
         operations.extend(removed.map(|name| (name.as_str(), AlterOp::Delete, None)));
         let records = self.alter_resource(&ConfigResource::topic(&*topic.name), &operations)?;
-        ledger.admit_configs(&self.state, records)
+        ledger.admit_configs(self, records)
     }
 }
 

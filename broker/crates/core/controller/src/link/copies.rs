@@ -99,7 +99,7 @@ impl Controller {
         let name = topic.name.to_string();
         let request = CreatePartitionsTopic { name, count, assignments: None };
         let records = self.grow(&request, &mut batch.loads, PARTITIONS_PER_REQUEST_MAX)?;
-        batch.ledger.admit(&self.state, &topic.name, &records)?;
+        batch.ledger.admit(self, &topic.name, &records)?;
         Ok(at_epoch(records, floor))
     }
 

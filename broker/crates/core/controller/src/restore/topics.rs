@@ -89,7 +89,7 @@ impl Controller {
         }
         let mut loads = self.total_loads();
         records.extend(self.restoring_partitions(topic, id, last_epoch, room, &mut loads)?);
-        UsageLedger::default().admit(&self.state, &topic.name, &records)?;
+        UsageLedger::default().admit(self, &topic.name, &records)?;
         Ok((records, id))
     }
 

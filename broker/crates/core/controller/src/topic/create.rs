@@ -95,7 +95,7 @@ impl Controller {
         for (id, replicas) in (0..).zip(&replicas) {
             records.push(self.partition_record(topic_id, id, replicas.clone())?.into());
         }
-        ledger.admit(&self.state, &topic.name, &records)?;
+        ledger.admit(self, &topic.name, &records)?;
         replicas.iter().for_each(|replicas| Loads::count(loads, replicas));
         *partitions += count;
         let result = CreatableTopicResult {

@@ -36,7 +36,7 @@ impl Controller {
                 Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
             } else {
                 self.grow(topic, &mut loads, PARTITIONS_PER_REQUEST_MAX - records.len())
-                    .and_then(|new| ledger.admit(&self.state, &topic.name, &new).map(|()| new))
+                    .and_then(|new| ledger.admit(self, &topic.name, &new).map(|()| new))
             };
             let (error_code, error_message) = match result {
                 Ok(mut new) => {

@@ -20,6 +20,15 @@ pub struct Layers<'a> {
     pub file: &'a BTreeMap<String, String>,
 }
 
+impl<'a> Layers<'a> {
+    /// The layers of a broker without dynamic configs.
+    #[must_use]
+    pub fn of_file(file: &'a BTreeMap<String, String>) -> Self {
+        static NONE: ResourceConfigs = ResourceConfigs::new();
+        Self { broker: &NONE, default_broker: &NONE, file }
+    }
+}
+
 /// The source of a value (Kafka: `DescribeConfigsResponse.ConfigSource`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigSource {

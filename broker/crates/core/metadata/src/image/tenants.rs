@@ -84,6 +84,21 @@ impl TenantsImage {
         self.0.group_prefixes.matching(name)
     }
 
+    /// The tenants with the longest prefix of a group or transactional id. There are several only
+    /// if they share that prefix.
+    #[must_use]
+    pub fn owners_of_group(&self, name: &str) -> Vec<&Arc<Tenant>> {
+        // The index lacks the prefixes that a shorter one of the same tenant covers.
+        let length = |tenant: &Tenant| {
+            let prefixes = tenant.group_prefixes.iter();
+            prefixes.filter(|it| name.starts_with(it.as_str())).map(String::len).max()
+        };
+        let mut owners: Vec<_> = self.of_group(name).collect();
+        let longest = owners.iter().filter_map(|tenant| length(tenant)).max();
+        owners.retain(|tenant| length(tenant) == longest);
+        owners
+    }
+
     /// The tenant of the exact user, else of its longest prefix, else of one of its groups. The
     /// lowest tenant name breaks ties. The arguments lack the types `User:` and `Group:`.
     #[must_use]

@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-use super::{Limit, Tenant, TopicPolicy};
+use super::{Limit, Tenant, TenantOption, TopicPolicy};
+use crate::reserved::TENANT_OPTION_PREFIX;
 
 /// Fits the names of a Kubernetes resource and of a namespace.
 const NAME_BYTES_MAX: usize = 320;
@@ -28,7 +29,9 @@ impl Tenant {
             connect_topics,
             delegated,
         } = &self.policy;
-        let mut lines = Vec::new();
+        // Options come first, so that they keep their place when release 0.4.0 adds a principal.
+        let options = self.options.iter().map(|it| format!("{TENANT_OPTION_PREFIX}{}", it.key()));
+        let mut lines: Vec<String> = options.collect();
         lines.extend(self.principals.iter().map(|it| format!("principal={it}")));
         lines.extend(self.topic_prefixes.iter().map(|it| format!("topicPrefix={it}")));
         lines.extend(self.group_prefixes.iter().map(|it| format!("groupPrefix={it}")));
@@ -90,6 +93,11 @@ impl Tenant {
     }
 
     fn parse_line(&mut self, line: &str) -> Option<()> {
+        let name = line.strip_prefix(TENANT_OPTION_PREFIX);
+        if let Some(option) = TenantOption::ALL.into_iter().find(|it| Some(it.key()) == name) {
+            self.options.insert(option);
+            return Some(());
+        }
         let (key, value) = line.split_once('=')?;
         match key {
             "principal" => self.principals.push(value.to_owned()),
@@ -139,6 +147,17 @@ mod tests {
             assert_eq!(tenant.definition(), definition);
         }
         assert_eq!(Tenant::parse("shop", full).unwrap().policy.configs, Some(Vec::new()));
+    }
+
+    /// Release 0.4.0 accepts and keeps only what is valid as a principal.
+    #[test]
+    fn stores_options_as_principals() {
+        let tenant =
+            Tenant { name: "a".into(), options: TenantOption::ALL.into(), ..Tenant::default() };
+        let definition = tenant.definition();
+        let principals = definition.lines().filter_map(|it| it.strip_prefix("principal="));
+        assert_eq!(principals.filter(|it| is_principal(it)).count(), TenantOption::ALL.len());
+        assert_eq!(Tenant::parse("a", &definition), Ok(tenant));
     }
 
     #[test]

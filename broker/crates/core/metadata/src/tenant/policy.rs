@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Limit, Tenant};
+use crate::config::{Layers, Scope, definition};
 
 const RETENTION: &str = "retention.bytes";
 const CLEANUP: &str = "cleanup.policy";
@@ -16,6 +17,7 @@ const CONNECT_SEGMENT_BYTES_MIN: i64 = 4 << 20;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicPolicy {
     /// The configs that topics may set: `NAME`, or `NAME=MIN..MAX` with optional integer bounds.
+    /// Any config may be set to its default.
     pub configs: Option<Vec<String>>,
     /// The lowest replication factor.
     pub min_replicas: Option<i16>,
@@ -81,6 +83,12 @@ fn allows(entry: &str, name: &str, value: &str) -> bool {
     let range = range.and_then(|(min, max)| Some(bound(min, 0)?..=bound(max, i64::MAX)?));
     let value = value.trim().parse::<i64>().ok();
     allowed == name && range.zip(value).is_some_and(|(range, value)| range.contains(&value))
+}
+
+/// Whether a topic with this config is like one without it.
+fn is_default(defaults: Layers<'_>, name: &str, value: &str) -> bool {
+    let value = definition(Scope::Topic, name).and_then(|it| it.config_type.parse(value));
+    value.is_some() && value == defaults.topic_default(name)
 }
 
 /// Whether a change that adds `added`, resulting in `total`, violates `limit`.
@@ -180,11 +188,13 @@ impl TopicPolicy {
         subject: &str,
         before: Option<TopicShape<'_>>,
         after: TopicShape<'_>,
+        defaults: Layers<'_>,
     ) -> Option<PolicyViolation> {
         let allowed = self.configs.as_ref()?;
         let rejected = after.configs.iter().filter(|&(name, value)| {
             !allowed.iter().any(|entry| allows(entry, name, value))
                 && before.is_none_or(|it| it.configs.get(name) != Some(value))
+                && !is_default(defaults, name, value)
         });
         let shown = |(name, value): (&String, &String)| {
             let is_bounded = |it: &String| it.split_once('=').is_some_and(|(it, _)| it == name);
@@ -211,13 +221,15 @@ impl Tenant {
         subject: &str,
         before: Option<TopicShape<'_>>,
         after: TopicShape<'_>,
+        defaults: Layers<'_>,
     ) -> Vec<PolicyViolation> {
         if self.policy.exempts(after) {
             return Vec::new();
         }
         // A topic that leaves the exemption cannot keep what it got through it.
         let before = before.filter(|it| !self.policy.exempts(*it));
-        let mut violations = Vec::from_iter(self.policy.check_configs(subject, before, after));
+        let mut violations =
+            Vec::from_iter(self.policy.check_configs(subject, before, after, defaults));
         let new = after.retention();
         let old = before.filter(|it| it.partitions >= after.partitions).map(TopicShape::retention);
         let limits_local = self.limit(Limit::StorageBytes).is_some();
@@ -352,6 +364,7 @@ mod tests {
 
     #[test]
     fn bounds_restrict_values_of_allowed_configs() {
+        let none = configs(&[]);
         for (entry, value, expected) in [
             ("a", "-1", true),
             ("a=..9", " 9", true),
@@ -366,8 +379,26 @@ mod tests {
         ] {
             let policy = TopicPolicy { configs: Some(vec![entry.into()]), ..Default::default() };
             let topic = TopicShape { partitions: 1, configs: &configs(&[("a", value)]) };
-            let violation = policy.check_configs("shop", None, topic);
+            let violation = policy.check_configs("shop", None, topic, Layers::of_file(&none));
             assert_eq!(violation.is_none(), expected, "{entry} {value}");
+        }
+    }
+
+    #[test]
+    fn accepts_values_that_equal_defaults_of_brokers() {
+        let file = configs(&[("min.insync.replicas", "2"), ("log.retention.hours", "1")]);
+        let policy = TopicPolicy { configs: Some(Vec::new()), ..Default::default() };
+        for (name, value, expected) in [
+            ("message.timestamp.type", "CreateTime", true),
+            ("min.insync.replicas", " 2", true),
+            ("min.insync.replicas", "1", false),
+            ("retention.ms", "3600000", true),
+            ("retention.ms", "604800000", false),
+            ("unknown", "1", false),
+        ] {
+            let topic = TopicShape { partitions: 1, configs: &configs(&[(name, value)]) };
+            let violation = policy.check_configs("shop", None, topic, Layers::of_file(&file));
+            assert_eq!(violation.is_none(), expected, "{name}={value}");
         }
     }
 

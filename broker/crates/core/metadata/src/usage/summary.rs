@@ -6,7 +6,10 @@ use std::sync::Arc;
 use super::level::Level;
 use crate::tenant::Limit;
 
+/// Stands for the rules and limits on topics, whose rejections are counted together.
+pub const TOPIC_POLICY: &str = "policy";
 const LIMIT_PREFIX: &str = "max.";
+const REJECTED_PREFIX: &str = "rejected.";
 const LOCAL_BYTES: &str = "localBytes";
 const REMOTE_BYTES: &str = "remoteBytes";
 
@@ -23,6 +26,8 @@ pub struct TenantUsage {
     pub local_bytes: Option<u64>,
     /// The stored bytes in the bucket. Some of them are also local.
     pub remote_bytes: Option<u64>,
+    /// The seconds since the last rejection, by the key of a limit or [`TOPIC_POLICY`].
+    pub rejected: BTreeMap<String, u64>,
 }
 
 impl TenantUsage {
@@ -34,7 +39,9 @@ impl TenantUsage {
             self.limits.iter().map(|(limit, max)| format!("{LIMIT_PREFIX}{}={max}", limit.key()));
         let bytes = [(LOCAL_BYTES, self.local_bytes), (REMOTE_BYTES, self.remote_bytes)];
         let bytes = bytes.into_iter().filter_map(|(key, bytes)| Some(format!("{key}={}", bytes?)));
-        (self.name.to_string(), used.chain(limits).chain(bytes).collect::<Vec<_>>().join(" "))
+        let rejected = self.rejected.iter().map(|(key, s)| format!("{REJECTED_PREFIX}{key}={s}"));
+        let all: Vec<String> = used.chain(limits).chain(bytes).chain(rejected).collect();
+        (self.name.to_string(), all.join(" "))
     }
 
     /// Adds the value of one broker's [entry](Self::entry). Skips the keys of later releases.
@@ -46,6 +53,9 @@ impl TenantUsage {
             } else if let Some(limit) = Limit::from_key(key) {
                 let used = self.used.entry(limit).or_default();
                 *used = number.max(*used);
+            } else if let Some(reason) = key.strip_prefix(REJECTED_PREFIX) {
+                let seconds = self.rejected.entry(reason.to_owned()).or_insert(number);
+                *seconds = number.min(*seconds);
             } else if key == LOCAL_BYTES {
                 self.local_bytes = self.local_bytes.max(Some(number));
             } else if key == REMOTE_BYTES {
@@ -58,29 +68,36 @@ impl TenantUsage {
 /// A tenant's usage of one resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Usage {
-    /// The key of a limit, or the name of a storage tier's size.
+    /// The key of a limit, the name of a storage tier's size, or [`TOPIC_POLICY`].
     pub resource: &'static str,
     /// `None` if it is not measured yet.
     pub used: Option<u64>,
     /// `None` if unlimited.
     pub limit: Option<u64>,
+    /// `None` if no running broker has rejected a request for this resource.
+    pub rejected_seconds_ago: Option<u64>,
 }
 
 impl Usage {
-    /// The resources that the brokers measure or limit.
+    /// The resources that the brokers measure or limit, and those that have caused a rejection.
     #[must_use]
     pub fn of(tenant: &TenantUsage) -> Vec<Self> {
-        let all = Limit::ALL.into_iter().map(|it| Self {
-            resource: it.key(),
-            used: tenant.used.get(&it).copied(),
-            limit: tenant.limits.get(&it).copied(),
+        let limits = Limit::ALL
+            .map(|it| (it.key(), tenant.used.get(&it).copied(), tenant.limits.get(&it).copied()));
+        let others = [
+            (LOCAL_BYTES, tenant.local_bytes, None),
+            (REMOTE_BYTES, tenant.remote_bytes, None),
+            (TOPIC_POLICY, None, None),
+        ];
+        let all = limits.into_iter().chain(others).map(|(resource, used, limit)| {
+            let rejected_seconds_ago = tenant.rejected.get(resource).copied();
+            Self { resource, used, limit, rejected_seconds_ago }
         });
-        let tiers = [(LOCAL_BYTES, tenant.local_bytes), (REMOTE_BYTES, tenant.remote_bytes)];
-        let all = all.chain(tiers.map(|(resource, used)| Self { resource, used, limit: None }));
         // Without a limit, the sum of retention configs is meaningless: topics need not set one.
         let reserved = [Limit::StorageBytes, Limit::RemoteStorageBytes].map(Limit::key);
         all.filter(|it| {
-            it.limit.is_some() || (it.used.is_some() && !reserved.contains(&it.resource))
+            it.limit.or(it.rejected_seconds_ago).is_some()
+                || (it.used.is_some() && !reserved.contains(&it.resource))
         })
         .collect()
     }

@@ -183,6 +183,7 @@ fn merges_entries_of_brokers() {
         limits: [(Limit::Connections, 9)].into(),
         used: [(Limit::Connections, connections), (Limit::StoredBytes, 70)].into(),
         local_bytes: Some(50),
+        rejected: [("connections".to_owned(), 10 - connections)].into(),
         ..TenantUsage::default()
     };
     let mut merged = TenantUsage::default();

@@ -42,6 +42,33 @@ fn partition(partition: i32) -> TopicPartition {
 }
 
 #[test]
+fn deletes_only_idle_ids() {
+    for (state, idle_ms, expected) in [
+        (State::Ongoing, 0, Err(KeptId::Unfinished)),
+        (State::PrepareCommit, 0, Err(KeptId::Unfinished)),
+        (State::PrepareAbort, 0, Err(KeptId::Unfinished)),
+        (State::CompleteCommit, 11, Err(KeptId::Recent)),
+        (State::CompleteCommit, 10, Ok(())),
+        (State::CompleteAbort, 0, Ok(())),
+        (State::Empty, 0, Ok(())),
+    ] {
+        let value =
+            TransactionValue { status: state.id(), last_update_ms: STARTED_MS, ..ongoing() };
+        let (mut coordinator, mut records) = (loaded(&value), Vec::new());
+        coordinator.set_wall_ahead_ms(STARTED_MS);
+        let found = coordinator.idle_ids("a", idle_ms, STARTED_MS + 10).count();
+        assert_eq!(found, usize::from(expected.is_ok()));
+        assert_eq!(coordinator.delete_idle("b", 0, 10, &mut records), Err(KeptId::Unknown));
+        assert_eq!(coordinator.delete_idle(ID, idle_ms, 10, &mut records), expected, "{state:?}");
+        let mut successor = loaded(&value);
+        for record in records {
+            successor.replay(&record.key, record.value).unwrap();
+        }
+        assert_eq!([coordinator, successor].map(|it| it.contains(ID)), [expected.is_err(); 2]);
+    }
+}
+
+#[test]
 fn timeout_aborts_transaction_and_fences_producer() {
     for client_transaction_version in [0, 1, 2] {
         let epoch = 5;

@@ -11,6 +11,8 @@ use crate::versions::stable_versions;
 
 /// `FindCoordinatorRequest.key_type` of a group.
 const GROUP: i8 = 0;
+/// `FindCoordinatorRequest.key_type` of a transactional id.
+const TRANSACTION: i8 = 1;
 /// The versions of FindCoordinator that have `coordinator_keys`.
 const COORDINATOR_VERSIONS: VersionRange = VersionRange { min: 4, max: 6 };
 
@@ -41,13 +43,18 @@ impl Client {
 
     /// Finds the coordinator of a group, retrying while it is unavailable.
     pub async fn coordinator(&self, group: &str) -> Result<PeerAddress> {
-        retry(ClientError::is_transient, || self.find_coordinator(group)).await
+        retry(ClientError::is_transient, || self.find_coordinator(GROUP, group)).await
     }
 
-    async fn find_coordinator(&self, group: &str) -> Result<PeerAddress> {
+    /// Finds the coordinator of a transactional id, retrying while it is unavailable.
+    pub async fn transaction_coordinator(&self, id: &str) -> Result<PeerAddress> {
+        retry(ClientError::is_transient, || self.find_coordinator(TRANSACTION, id)).await
+    }
+
+    async fn find_coordinator(&self, key_type: i8, key: &str) -> Result<PeerAddress> {
         let request = FindCoordinatorRequest {
-            key_type: GROUP,
-            coordinator_keys: vec![group.to_owned()],
+            key_type,
+            coordinator_keys: vec![key.to_owned()],
             ..FindCoordinatorRequest::default()
         };
         let (code, message, id, host, port) =
@@ -55,8 +62,8 @@ impl Client {
                 // Kafka 2.8, which can be the source of a link.
                 Err(ClientError::Unsupported { .. }) => {
                     let request = FindCoordinatorRequest {
-                        key: group.to_owned(),
-                        key_type: GROUP,
+                        key: key.to_owned(),
+                        key_type,
                         coordinator_keys: Vec::new(),
                     };
                     let it = Box::pin(self.send_to_any(VersionRange { min: 3, max: 3 }, request))
@@ -70,7 +77,7 @@ impl Client {
                     (it.error_code, it.error_message, it.node_id, it.host, it.port)
                 }
             };
-        Rejection::check(group, code, message)?;
+        Rejection::check(key, code, message)?;
         let port = u16::try_from(port).map_err(|_| {
             ClientError::InvalidResponse(format!("invalid coordinator port {port}"))
         })?;

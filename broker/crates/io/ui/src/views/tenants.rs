@@ -15,11 +15,13 @@ pub(crate) struct TenantRow {
 }
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct UsageRow {
     resource: &'static str,
     used: Option<u64>,
     limit: Option<u64>,
     status: Option<&'static str>,
+    rejected_seconds_ago: Option<u64>,
 }
 
 pub(crate) async fn list(client: &Client) -> Result<Listing<TenantRow>, SourceError> {
@@ -35,6 +37,7 @@ fn row(tenant: &TenantUsage) -> TenantRow {
         used: it.used,
         limit: it.limit,
         status: it.status(),
+        rejected_seconds_ago: it.rejected_seconds_ago,
     });
     TenantRow { name: tenant.name.to_string(), usage: usage.collect() }
 }

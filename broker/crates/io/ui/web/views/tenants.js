@@ -1,7 +1,7 @@
 // Tenants' usage against their limits.
 
 import { el } from "../dom.js";
-import { byteRate, bytes, integer, percent } from "../format.js";
+import { byteRate, bytes, duration, integer, percent } from "../format.js";
 import { table } from "../table.js";
 import { badge, bar, empty, heading, href, text } from "../widgets.js";
 import { whenListed } from "./listing.js";
@@ -12,6 +12,7 @@ import { whenListed } from "./listing.js";
  * @property {Measure} used
  * @property {Measure} limit
  * @property {keyof typeof STATUSES | null} status
+ * @property {Measure} rejectedSecondsAgo
  */
 /** @typedef {{ name: string, usage: Usage[] }} Tenant */
 
@@ -32,6 +33,7 @@ const RESOURCES = {
   groups: ["Groups", integer],
   transactionalIds: ["Transactional IDs", integer],
   schemas: ["Schemas", integer],
+  policy: ["Rules and limits on topics", integer],
 };
 const STATUSES = /** @type {const} */ ({
   ok: ["good", "Within limit"],
@@ -78,6 +80,11 @@ function usageTable(tenants) {
         level && el("div.progress", [bar(share ?? 0, level[0]), percent(share)]),
     },
     { title: "Status", cell: ({ level }) => level && badge(level[0], level[1]) },
+    {
+      title: "Last rejection",
+      value: (it) => it.rejectedSecondsAgo,
+      cell: ({ rejectedSecondsAgo: age }) => age === null ? null : `${duration(age)} ago`,
+    },
   ], {
     filterBy: (it) => `${it.name} ${it.label}`,
     controls: el("small.muted", "Usage per broker is that of the busiest broker."),

@@ -15,3 +15,4 @@ mod resource_id;
 mod tenants;
 mod throttled_replicas;
 mod tls_change;
+mod transactional_ids;

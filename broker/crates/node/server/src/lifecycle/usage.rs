@@ -16,6 +16,7 @@ use tokio::task::coop::consume_budget;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout_at};
 
+use super::idle_ids;
 use crate::node::Node;
 
 const BYTE_METERS: [Meter; 3] = [Meter::StoredBytes, Meter::LocalBytes, Meter::RemoteBytes];
@@ -47,9 +48,10 @@ struct DeletedPrefix {
 }
 
 impl UsageMeter {
-    /// Takes a measurement and stores it in the ledger.
+    /// Makes room for tenants at their limits, takes a measurement and stores it in the ledger.
     pub async fn measure(&mut self, node: &Node) {
         let (image, partitions) = (node.cluster.image.load_full(), &node.replicas.partitions);
+        idle_ids::expire(node, &image).await;
         let mut measurement = partitions.usage.ledger().begin();
         let shards = node.coordinators.groups.all();
         let count = barnabas_groups::Coordinator::count_prefixed;
@@ -74,6 +76,9 @@ impl UsageMeter {
             self.requests_since_sweep = (self.requests_since_sweep + 1) % SWEEP_REQUESTS;
         }
         self.deleted.retain(|key, _| partitions.get(key).is_some());
+        for tenant in image.tenants.iter() {
+            node.date_rejections(tenant);
+        }
     }
 
     /// Applies retention early for tenants near their limit. Returns the replicas, followers

@@ -1,5 +1,6 @@
 //! The tenants' usage, for queries and gauges.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
@@ -38,7 +39,14 @@ impl Node {
             Some((limit, self.security.tenants.usage(&tenant.name, limit, now_ms)?))
         });
         let (name, limits) = (Arc::clone(&tenant.name), tenant.limits.clone());
-        TenantUsage { name, limits, used: used.collect(), ..TenantUsage::default() }
+        let rejected = self.date_rejections(tenant);
+        TenantUsage { name, limits, used: used.collect(), rejected, ..TenantUsage::default() }
+    }
+
+    /// The seconds since this broker last rejected a tenant's request, by reason.
+    pub(crate) fn date_rejections(&self, tenant: &Tenant) -> BTreeMap<String, u64> {
+        let counters = self.monitoring.metrics.tenants.get(&tenant.name);
+        counters.map(|it| it.date_rejections(self.clock.monotonic_ms())).unwrap_or_default()
     }
 
     fn cluster_usage(&self, image: &Image, tenant: &Tenant) -> TenantUsage {

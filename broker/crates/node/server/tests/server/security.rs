@@ -17,5 +17,5 @@ mod sasl;
 mod telemetry;
 mod tenant_admin;
 mod tenant_connections;
-mod tenant_sizes;
+mod tenant_views;
 mod tokens;

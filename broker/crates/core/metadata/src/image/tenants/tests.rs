@@ -36,6 +36,21 @@ proptest! {
 }
 
 #[test]
+fn longest_prefix_owns_group() {
+    let image = image(&[
+        record("a", "groupPrefix=s\ngroupPrefix=s.eu.ci."),
+        record("b", "groupPrefix=s.eu.\ngroupPrefix=t"),
+        record("c", "groupPrefix=t"),
+    ]);
+    for (id, expected) in
+        [("s.x", "a"), ("s.eu.x", "b"), ("s.eu.ci.x", "a"), ("t", "bc"), ("u", "")]
+    {
+        let owners: String = image.tenants.owners_of_group(id).iter().map(|it| &*it.name).collect();
+        assert_eq!(owners, expected, "{id}");
+    }
+}
+
+#[test]
 fn prefers_user_then_longest_prefix_then_group() {
     let image = image(&[
         record("e", "principal=User:shop.eu.app"),

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { audit, follow, see, visit, withPage } from "../page.js";
-import { PASSWORD, addHaystack, eventually, json, url } from "./cluster.js";
+import { PASSWORD, addHaystack, eventually, json, send, url } from "./cluster.js";
 import {
   TENANTS, asUser, button, cli, cluster, cookieOf, expectAudit, field, readLogs,
 } from "./fixture.js";
@@ -50,6 +50,16 @@ for (const { name, ssoUser } of TENANTS) {
       await see(page, "td", `${name}-trace`);
     });
   });
+
+  test(`${name}: sees its sizes and rejections`, () => asUser(ssoUser, "#/topics", async (page) => {
+    const cookie = await cookieOf(page);
+    const { topics } = await json("/api/cluster", { cookie });
+    assert.ok(topics.find((it) => it.name === `${name}.orders`).bytes > 0);
+    const body = { name: `${name}.wide`, partitions: 51 };
+    assert.match((await send("/api/actions/create-topic", { cookie, body })).text, /limited to 50/);
+    await visit(page, "#/tenants");
+    await see(page, "tr", /Rules and limits on topics.* ago/);
+  }));
 
   test(`${name}: resets a group`, () => asUser(ssoUser, `#/groups/${name}.app`, async (page) => {
     await follow(page, "Reset offsets");

@@ -14,6 +14,7 @@ use barnabas_metadata::config::{
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
+use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -63,13 +64,18 @@ pub(crate) async fn handle(
             return result(resource, described);
         }
         let id = ResourceId::new(resource.resource_type, &resource.resource_name);
+        let is_limited = tenants::is_limited_view(ctx, &image, id.resource_type);
         let allowed =
-            authorize(ctx, Operation::DescribeConfigs, id).and_then(|()| budget.take(&image, id));
-        let described = allowed.and_then(|()| match id.resource_type {
+            if is_limited { Ok(()) } else { authorize(ctx, Operation::DescribeConfigs, id) };
+        let allowed = allowed.and_then(|()| budget.take(&image, id));
+        let mut described = allowed.and_then(|()| match id.resource_type {
             BROKER_LOGGER => broker_loggers::describe(cluster, monitoring, id.name),
             _ => describe(cluster.identity.node_id, &image, live.layers(), id)
                 .map(|configs| configs.into_iter().map(|config| entry(config, &options)).collect()),
         });
+        if is_limited && let Ok(configs) = &mut described {
+            configs.retain(|it| VISIBLE_BROKER_CONFIGS.contains(&it.name.as_str()));
+        }
         result(resource, described)
     });
     DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }

@@ -3,26 +3,30 @@
 use std::collections::BTreeSet;
 
 use barnabas_metadata::config::AlterOp;
-use barnabas_metadata::reserved::LINK_RESOURCE;
+use barnabas_metadata::reserved::{LINK_RESOURCE, TRANSACTIONAL_ID_RESOURCE};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 };
+use futures::future::join_all;
 
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
-use super::links;
 use super::registry_topic::take_policy_changes;
 use super::resource_id::ResourceId;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
+use super::{links, transactional_ids};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
 use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Monitoring, Security};
 
-/// Forwards to the controller, except for log levels, which are local to each node.
+/// Deletions that share a wait for replication.
+const CONCURRENT_DELETIONS: usize = 100;
+
+/// Forwards to the controller, except for log levels and transactional ids, which are local.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     security: &Security,
@@ -33,6 +37,8 @@ pub(crate) async fn handle(
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
     let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
+    let is_id = |it: &mut AlterConfigsResource| it.resource_type == TRANSACTIONAL_ID_RESOURCE;
+    let ids: Vec<_> = resources.extract_if(.., is_id).collect();
     let mut rejected = take_policy_changes(ctx, &mut resources, id, change);
     rejected.extend(take_misdirected(cluster, ctx, &mut resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut resources, id, change));
@@ -55,6 +61,11 @@ pub(crate) async fn handle(
         let apply = |()| broker_loggers::alter(cluster, monitoring, ctx, resource, validate_only);
         resource_response(resource, once.and_then(apply))
     }));
+    for chunk in ids.chunks(CONCURRENT_DELETIONS) {
+        let deletions = chunk.iter().map(|it| transactional_ids::delete(ctx, it, validate_only));
+        let results = chunk.iter().zip(join_all(deletions).await);
+        response.responses.extend(results.map(|(it, result)| resource_response(it, result)));
+    }
     response
 }
 

@@ -1,12 +1,13 @@
-//! DescribeConfigs for tenants, their usage and user owners.
+//! DescribeConfigs for tenants, their usage, their view of broker configs, and user owners.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::config::ConfigSource;
+use barnabas_metadata::image::ConfigResourceType;
 use barnabas_metadata::reserved::{TENANT_RESOURCE, TENANT_USAGE_RESOURCE, USER_OWNERS_RESOURCE};
-use barnabas_metadata::tenant::Tenant;
+use barnabas_metadata::tenant::{Tenant, TenantOption};
 use barnabas_metadata::usage::TenantUsage;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
@@ -55,6 +56,17 @@ pub(super) fn describe(
         return Ok(usage.iter().map(TenantUsage::entry).map(entry).collect());
     }
     Ok(tenants.iter().map(|it| entry((it.name.to_string(), it.definition()))).collect())
+}
+
+/// Whether the principal may describe a resource only through
+/// [`TenantOption::AllowBrokerConfigs`]. A Deny ACL overrides that option.
+pub(super) fn is_limited_view(ctx: &RequestContext, image: &Image, resource_type: i8) -> bool {
+    let (operation, principal) = (Operation::DescribeConfigs, &ctx.principal);
+    let tenant = || image.tenants.of_principal(principal.name(), principal.groups());
+    resource_type == ConfigResourceType::Broker.value()
+        && tenant().is_some_and(|it| it.has(TenantOption::AllowBrokerConfigs))
+        && !ctx.allows_unaudited(operation, Resource::Cluster)
+        && !ctx.security().authorizer.denies(ctx.requester(), operation, Resource::Cluster)
 }
 
 /// The name to describe, where empty selects everything. Without a permission on the cluster, a

@@ -1,6 +1,7 @@
 //! InitProducerId: an id for an idempotent or transactional producer (KIP-98, KIP-360).
 
 use barnabas_metadata::feature::TRANSACTION_VERSION;
+use barnabas_metadata::tenant::TenantOption;
 use barnabas_metadata::usage::{Meter, Occupancy};
 use barnabas_transactions::{
     Coordinator, IDS_MAX, InitParams, NextProducer, Producer, TransactionError,
@@ -74,6 +75,13 @@ async fn transactional(
         let count = |prefix: &str| core.count_prefixed(prefix);
         usage.admits(&image.tenants, Meter::TransactionalIds, transactional_id, occupancy, &count)
     };
+    // Java clients do not retry a policy violation, although early expiry may soon make room.
+    let expires = image
+        .tenants
+        .of_group(transactional_id)
+        .any(|it| it.has(TenantOption::ExpireTransactionalIds));
+    let at_limit =
+        if expires { ErrorCode::COORDINATOR_LOAD_IN_PROGRESS } else { ErrorCode::POLICY_VIOLATION };
     let mut fresh_id = None;
     loop {
         let init = InitParams { request, fresh_id, record_version };
@@ -83,7 +91,7 @@ async fn transactional(
                     .then(|| core.init_producer_id(init, now_ms, records))
             })
             .await?
-            .ok_or(ErrorCode::POLICY_VIOLATION)?;
+            .ok_or(at_limit)?;
         match initialized.map_err(TransactionError::code)? {
             NextProducer::Producer(producer) => return Ok(producer),
             NextProducer::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),

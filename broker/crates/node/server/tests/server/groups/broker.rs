@@ -62,6 +62,13 @@ pub(super) async fn with_acls() -> Broker {
     builder(SimDisk::new(1)).customize(enforce).start(&metadata(&[NODE])).await
 }
 
+/// Starts a broker with another `transaction.max.timeout.ms`.
+pub(super) async fn with_transaction_timeout(max_ms: &str) -> Broker {
+    let config = [("transaction.max.timeout.ms", max_ms)].iter().collect();
+    let builder = Builder::new(NodeParts { config, ..parts() });
+    builder.on_sim_disk(SimDisk::new(1)).start(&metadata(&[NODE])).await
+}
+
 /// Starts a broker before `__consumer_offsets` exists.
 pub(super) async fn without_offsets_topic() -> Broker {
     builder(SimDisk::new(1)).start(&[register(NODE)]).await
