@@ -1,6 +1,8 @@
 //! Rotates a KafkaUser's password with a grace period for the old one. The Secret's current
-//! password must always authenticate. Also covers a user-provided password.
+//! password must always authenticate. Also covers a user-provided password, `envFrom` and the
+//! kubectl plugin.
 
+mod secret_readers;
 mod user_provided;
 
 use std::collections::BTreeSet;
@@ -51,7 +53,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     new.send(TOPIC, "by the new one\n")?;
     let records = old.receive(TOPIC)?;
     ensure!(records == "by the old one\nby the new one\n", "these records came back: {records:?}");
-    user_provided::replace(fixture, &brokers)
+    user_provided::replace(fixture, &brokers)?;
+    secret_readers::rotate_twice(fixture)
 }
 
 /// Passes each Secret update to the clients immediately, until the rotation is complete.
