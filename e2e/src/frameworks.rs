@@ -9,7 +9,7 @@ pub(crate) mod jvm;
 mod mirror_maker;
 pub(crate) mod reader;
 mod spark_example;
-mod streams_example;
+pub(crate) mod streams_example;
 pub(crate) mod word_count;
 
 use std::time::Duration;

@@ -2,6 +2,7 @@
 //! share one Kubernetes cluster and one operator.
 
 mod aliases;
+mod application;
 mod auth_probe;
 mod availability;
 mod broken_image_rollout;
@@ -69,8 +70,10 @@ mod secret_restore;
 mod self_healing;
 mod service_account_auth;
 mod single_node_scale_up;
+mod small_volumes;
 mod steady_load;
 mod store;
+mod team_limits;
 mod tenant;
 mod tenant_enforcement;
 mod tenant_isolation;
@@ -234,6 +237,8 @@ const LONG: &[Scenario] = &[
     Scenario { name: "user-scalability", isolation: Isolation::ALONE, run: user_scalability::run },
     Scenario { name: "cluster-link", isolation: Isolation::ALONE, run: cluster_link::run },
     Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
+    Scenario { name: "team-limits", isolation: Isolation::ALONE, run: team_limits::run },
+    Scenario { name: "small-volumes", isolation: Isolation::ALONE, run: small_volumes::run },
 ];
 
 /// Scaling, rebalancing, rollouts and capacity. They run in the `day-2` stage, or when named.

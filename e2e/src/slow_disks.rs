@@ -1,12 +1,14 @@
 //! Brokers with one CPU and a disk that is throttled or frozen. Needs root.
 
 mod reads;
-mod volume;
+pub(crate) mod volume;
 mod writes;
 
 use std::path::Path;
 
 use barnabas_testkit::error::Result;
+
+const VOLUME_BYTES: u64 = 256 << 20;
 
 /// Runs all checks and prints their measurements.
 ///

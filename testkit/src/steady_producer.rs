@@ -152,7 +152,8 @@ impl SteadyProducer {
     }
 }
 
-fn add_script<'a>(python: &'a mut Command, name: &str) -> Result<&'a mut Command> {
+/// Makes `python`, a command that runs `python3`, run a script of `e2e/clients/python`.
+pub fn add_script<'a>(python: &'a mut Command, name: &str) -> Result<&'a mut Command> {
     let dir = repository().join("e2e/clients/python");
     python.env("PYTHONPATH", pip::cached("python", &dir.join("requirements.txt"))?);
     Ok(python.arg(dir.join(name)))

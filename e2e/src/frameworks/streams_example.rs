@@ -18,7 +18,7 @@ use super::reader::{Reader, Record};
 use super::{TIMEOUT, write};
 use crate::faults::RunOptions;
 
-const PROJECT: Project = Project {
+pub(crate) const PROJECT: Project = Project {
     directory: "kafka-streams",
     name: "order-counts",
     sources: &["java/example/OrderCounts.java"],

@@ -34,12 +34,14 @@ impl<'a> Tenant<'a> {
         User::load(self.shop, "app")
     }
 
-    /// Applies a KafkaTenant that grants the prefix `NAME.`, with the rules of `spec`.
+    /// Applies a KafkaTenant that has the rules of `spec`. The default prefix is `NAME.`.
     pub(super) fn grant(&self, name: &str, mut spec: Value) -> Result<()> {
         let labels = json!({"kubernetes.io/metadata.name": self.shop.namespace});
         spec["clusterRef"] = json!({"name": self.cluster});
         spec["namespaceSelector"] = json!({"matchLabels": labels});
-        spec["topicPrefixes"] = json!([format!("{name}.")]);
+        if spec["topicPrefixes"].is_null() {
+            spec["topicPrefixes"] = json!([format!("{name}.")]);
+        }
         self.owner.apply(&manifest("KafkaTenant", name, &spec))
     }
 

@@ -83,7 +83,7 @@ fn replay(system: &System, protocol: &str) -> Result<()> {
 fn catch_up(system: &System) -> Result<()> {
     // A device of its own, so that stopping it blocks neither page faults nor the host's journal.
     let dir = tempfile::tempdir()?;
-    let volume = LoopVolume::mount(dir.path())?;
+    let volume = LoopVolume::mount(dir.path(), super::VOLUME_BYTES)?;
     let logs = volume.path().join("logs");
     let configs = [
         format!("log.dirs={}", logs.display()),

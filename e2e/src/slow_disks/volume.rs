@@ -7,10 +7,8 @@ use std::process::Command;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::process;
 
-const IMAGE_BYTES: u64 = 256 << 20;
-
 /// Unmounted when dropped.
-pub(super) struct LoopVolume {
+pub(crate) struct LoopVolume {
     mount_point: PathBuf,
 }
 
@@ -19,16 +17,16 @@ pub(super) struct Frozen<'a>(&'a Path);
 
 impl LoopVolume {
     /// Creates the image and the mount point in `dir`.
-    pub(super) fn mount(dir: &Path) -> Result<Self> {
+    pub(crate) fn mount(dir: &Path, bytes: u64) -> Result<Self> {
         let (image, mount_point) = (dir.join("image"), dir.join("volume"));
-        File::create(&image)?.set_len(IMAGE_BYTES)?;
+        File::create(&image)?.set_len(bytes)?;
         fs::create_dir(&mount_point)?;
         process::output(Command::new("mkfs.ext4").arg("-q").arg(&image))?;
         process::output(Command::new("mount").args(["-o", "loop"]).arg(image).arg(&mount_point))?;
         Ok(Self { mount_point })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.mount_point
     }
 

@@ -43,7 +43,7 @@ struct Setup<'a> {
 /// Checks a short stall and a hung disk. Needs root.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let volume = LoopVolume::mount(dir.path())?;
+    let volume = LoopVolume::mount(dir.path(), super::VOLUME_BYTES)?;
     let [http_port] = ports::free()?;
     let script = wrapper_script("export TOKIO_WORKER_THREADS=1", binary, dir.path())?;
     let system = System::Barnabas(script);

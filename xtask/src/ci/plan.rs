@@ -107,7 +107,7 @@ pub(super) const SHARDS: &[Shard] = &[
     },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
-    Shard { name: "availability", phases: &[Phase::alone(&["availability"])] },
+    Shard { name: "availability", phases: &[Phase::alone(&["availability", "small-volumes"])] },
     Shard { name: "connect", phases: &[Phase::alone(&["connect-scenarios"])] },
     Shard {
         name: "links",
@@ -126,7 +126,7 @@ pub(super) const SHARDS: &[Shard] = &[
         name: "replacement",
         phases: &[Phase::alone(&["rolling-replacement", "rolling-replacement-previous"])],
     },
-    Shard { name: "lifetime", phases: &[Phase::alone(&["lifetime"])] },
+    Shard { name: "lifetime", phases: &[Phase::alone(&["lifetime", "team-limits"])] },
     Shard { name: "console", phases: &[Phase::alone(&["console"])] },
     Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard {

@@ -126,14 +126,18 @@ pub(super) const ALL: &[Stage] = &[
         with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-3"))
     }),
     stage("link-flink", "A Flink job moves with a savepoint", || with_cli(links::flink::run)),
-    stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", link_streams),
+    stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", || {
+        alone("cluster-link")
+    }),
     stage("rolling-replacement", "Kafka 4.4 nodes are replaced and restored", || {
         with_broker(migration::rolling::current)
     }),
     stage("rolling-replacement-previous", "Kafka 4.3 nodes are replaced and restored", || {
         with_broker(migration::rolling::previous)
     }),
-    stage("lifetime", "A cluster's life with every feature enabled", lifetime),
+    stage("lifetime", "A cluster's life with every feature enabled", || alone("lifetime")),
+    stage("team-limits", "Three teams reach their limits, and recover", || alone("team-limits")),
+    stage("small-volumes", "Retention on volumes of one segment", || alone("small-volumes")),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
@@ -579,12 +583,9 @@ fn gitops() -> Result<Tally> {
     on_new_cluster(&format!("gitops-{}", scenario::test_cluster_name()), &scenario::with_gitops())
 }
 
-fn link_streams() -> Result<Tally> {
-    on_new_cluster(&format!("link-{}", scenario::test_cluster_name()), &["cluster-link".to_owned()])
-}
-
-fn lifetime() -> Result<Tally> {
-    on_new_cluster(&format!("life-{}", scenario::test_cluster_name()), &["lifetime".to_owned()])
+/// Runs one scenario on a test cluster of its own.
+fn alone(name: &str) -> Result<Tally> {
+    on_new_cluster(&format!("{name}-{}", scenario::test_cluster_name()), &[name.to_owned()])
 }
 
 fn installations() -> Result<Tally> {
