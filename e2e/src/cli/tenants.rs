@@ -7,7 +7,8 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
-use barnabas_testkit::{ensure, packages, process};
+use barnabas_testkit::test_cluster::packages;
+use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
