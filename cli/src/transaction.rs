@@ -139,7 +139,7 @@ impl Delete {
                 Some(ErrorCode::INVALID_TXN_STATE) => in_use += 1,
                 Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => {}
                 Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) => {
-                    denied.extend(outcome.err())
+                    denied.extend(outcome.err());
                 }
                 _ => {
                     deleted += usize::from(outcome.is_ok());
