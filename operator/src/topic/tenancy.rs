@@ -202,7 +202,8 @@ mod tests {
                 "spec": {"clusterRef": {"name": "events"}, "partitions": 1, "config": config},
             });
             let grant = Grant::new(tenant("a", &grant), "shop");
-            violations(&serde_json::from_value(topic).unwrap(), &grant).len()
+            let topic = serde_json::from_value(topic).unwrap();
+            violations(&topic, &grant, Layers::of_file(&BTreeMap::new())).len()
         };
         let (granted, compact) = (|| json!({"maxReplicas": 1}), || json!({POLICY: "compact"}));
         assert_eq!(rules(granted(), "KafkaConnect", compact()), 0);

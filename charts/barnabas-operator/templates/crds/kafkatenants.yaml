@@ -43,6 +43,9 @@ spec:
           spec:
             description: The access that the selected namespaces get to a Kafka cluster.
             properties:
+              allowBrokerConfigs:
+                description: 'Lets the tenant''s users read the broker configs that ksqlDB needs: `authorizer.class.name`, `default.replication.factor`, `delete.topic.enable` and `num.partitions`. Needs `extensions: Enabled` in the KafkaCluster.'
+                type: boolean
               allowTopicAdmin:
                 description: 'Lets KafkaUsers hold `Create`, `Alter`, `AlterConfigs` and `All` on the tenant''s topics despite `limits`, `topicConfigs` and replica rules, which the brokers then enforce. Needs `extensions: Enabled` in the KafkaCluster. Unsetting either revokes those ACLs.'
                 type: boolean
@@ -145,6 +148,9 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: set
+              expireTransactionalIds:
+                description: At `limits.transactionalIds`, deletes the IDs that have been idle longest, after at least `transaction.max.timeout.ms`. A deleted ID no longer fences its old producer.
+                type: boolean
               groupPrefixes:
                 description: The allowed prefixes of consumer group IDs and transactional IDs. Defaults to `topicPrefixes`.
                 items:
@@ -314,7 +320,7 @@ spec:
                 - message: read-only prefixes must consist of letters, digits, '.', '-' and '_', and must not start with '_'
                   rule: self.all(p, p.matches('^[a-zA-Z0-9.-][a-zA-Z0-9._-]*$'))
               topicConfigs:
-                description: The configs that the tenant's KafkaTopics may set. By default, all are allowed. An integer config can have bounds, as in `segment.bytes=50Mi..1Gi` or `retention.ms=..604800000`. The default minimum is 0, which excludes the unlimited value -1.
+                description: The configs that the tenant's KafkaTopics may set. By default, all are allowed. An integer config can have bounds, as in `segment.bytes=50Mi..1Gi` or `retention.ms=..604800000`. The default minimum is 0, which excludes the unlimited value -1. A topic can always set a config to the brokers' default.
                 items:
                   maxLength: 64
                   minLength: 1
@@ -345,6 +351,8 @@ spec:
               rule: '!has(self.pools) || !has(self.defaultPools) || self.defaultPools.all(p, p in self.pools)'
             - message: 'minReplicas must not exceed maxReplicas: correct one of them'
               rule: '!has(self.minReplicas) || !has(self.maxReplicas) || self.minReplicas <= self.maxReplicas'
+            - message: 'expireTransactionalIds applies only at a limit: set limits.transactionalIds'
+              rule: '!has(self.expireTransactionalIds) || !self.expireTransactionalIds || has(self.limits) && ''transactionalIds'' in self.limits'
           status:
             default:
               conditions:
@@ -405,6 +413,9 @@ spec:
               effectiveGrant:
                 description: The access that the stored spec grants, with defaults applied.
                 properties:
+                  allowBrokerConfigs:
+                    description: Whether `allowBrokerConfigs` is set.
+                    type: boolean
                   allowTopicAdmin:
                     description: Whether `allowTopicAdmin` is set.
                     type: boolean
