@@ -57,7 +57,8 @@ fn violations(topic: &KafkaTopic, grant: &Grant, defaults: Layers<'_>) -> Vec<Vi
     rules.policy.connect_topics &= matches!(owner, Some("KafkaConnect" | "KafkaMirror"));
     let (partitions, configs) = (i64::from(spec.partitions.unwrap_or_default()), configs(topic));
     let shape = TopicShape { partitions, configs: &configs };
-    let mut found = rules.check_topic(SUBJECT, None, shape, defaults);
+    let is_default = |name: &str, value: &str| defaults.is_topic_default(name, value);
+    let mut found = rules.check_topic(SUBJECT, None, shape, &is_default);
     let factor = spec.replicas.map(|it| i16::try_from(it).unwrap_or(i16::MAX));
     found.extend(factor.and_then(|it| rules.policy.check_replicas(SUBJECT, it)));
     violations.extend(found.into_iter().map(|it| {

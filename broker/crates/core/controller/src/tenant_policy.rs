@@ -42,10 +42,12 @@ impl UsageLedger {
         let before = stored.map(|it| TopicShape { configs: &old.1, ..it });
         let after = TopicShape { partitions: new.0, configs: &new.1 };
         let growth = after.usage().growth(before.map(TopicShape::usage).unwrap_or_default());
+        let is_default =
+            |name: &str, value: &str| controller.layers().is_topic_default(name, value);
         let mut totals = Vec::new();
         for tenant in tenants {
             let subject = format!("tenant {}", tenant.name);
-            let found = tenant.check_topic(&subject, before, after, controller.layers());
+            let found = tenant.check_topic(&subject, before, after, &is_default);
             if let Some(first) = found.into_iter().next() {
                 return Err(violation(first.message));
             }

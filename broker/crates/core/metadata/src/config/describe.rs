@@ -133,6 +133,13 @@ impl Layers<'_> {
         })
     }
 
+    /// Whether a topic with this config is like one without it.
+    #[must_use]
+    pub fn is_topic_default(&self, name: &str, value: &str) -> bool {
+        let value = definition(Scope::Topic, name).and_then(|it| it.config_type.parse(value));
+        value.is_some() && value == self.topic_default(name)
+    }
+
     /// Every setting of `names`, in order of precedence. As in Kafka, settings before the first
     /// occurrence of `anchor` are omitted.
     fn synonyms(&self, anchor: &str, names: &[&str]) -> Vec<Synonym> {

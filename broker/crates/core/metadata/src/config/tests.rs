@@ -392,3 +392,19 @@ fn offset_resets_take_iso_8601_durations() {
         assert!(!accepts(text), "{text}");
     }
 }
+
+#[test]
+fn recognizes_values_that_equal_topic_defaults() {
+    let file = map(&[("min.insync.replicas", "2"), ("log.retention.hours", "1")]);
+    for (name, value, expected) in [
+        ("message.timestamp.type", "CreateTime", true),
+        ("min.insync.replicas", " 2", true),
+        ("min.insync.replicas", "1", false),
+        ("retention.ms", "3600000", true),
+        ("retention.ms", "604800000", false),
+        ("unknown", "1", false),
+    ] {
+        let found = Layers::of_file(&file).is_topic_default(name, value);
+        assert_eq!(found, expected, "{name}={value}");
+    }
+}

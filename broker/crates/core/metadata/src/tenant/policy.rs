@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Limit, Tenant};
-use crate::config::{Layers, Scope, definition};
 
+/// The rule of [`TopicPolicy::configs`].
+pub const CONFIG_RULE: &str = "TopicConfig";
 const RETENTION: &str = "retention.bytes";
 const CLEANUP: &str = "cleanup.policy";
 /// The partition count of Kafka Connect's largest internal topic.
@@ -66,6 +67,9 @@ pub struct TopicUsage {
     pub remote_storage_bytes: i64,
 }
 
+/// Whether a topic config, by name and value, equals the brokers' default.
+pub type IsDefault<'a> = &'a dyn Fn(&str, &str) -> bool;
+
 /// Retention per partition in bytes. `None` is unlimited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Retention {
@@ -83,12 +87,6 @@ fn allows(entry: &str, name: &str, value: &str) -> bool {
     let range = range.and_then(|(min, max)| Some(bound(min, 0)?..=bound(max, i64::MAX)?));
     let value = value.trim().parse::<i64>().ok();
     allowed == name && range.zip(value).is_some_and(|(range, value)| range.contains(&value))
-}
-
-/// Whether a topic with this config is like one without it.
-fn is_default(defaults: Layers<'_>, name: &str, value: &str) -> bool {
-    let value = definition(Scope::Topic, name).and_then(|it| it.config_type.parse(value));
-    value.is_some() && value == defaults.topic_default(name)
 }
 
 /// Whether a change that adds `added`, resulting in `total`, violates `limit`.
@@ -188,13 +186,13 @@ impl TopicPolicy {
         subject: &str,
         before: Option<TopicShape<'_>>,
         after: TopicShape<'_>,
-        defaults: Layers<'_>,
+        is_default: IsDefault<'_>,
     ) -> Option<PolicyViolation> {
         let allowed = self.configs.as_ref()?;
         let rejected = after.configs.iter().filter(|&(name, value)| {
             !allowed.iter().any(|entry| allows(entry, name, value))
                 && before.is_none_or(|it| it.configs.get(name) != Some(value))
-                && !is_default(defaults, name, value)
+                && !is_default(name, value)
         });
         let shown = |(name, value): (&String, &String)| {
             let is_bounded = |it: &String| it.split_once('=').is_some_and(|(it, _)| it == name);
@@ -202,7 +200,7 @@ impl TopicPolicy {
         };
         let names: Vec<String> = rejected.map(shown).collect();
         (!names.is_empty()).then(|| PolicyViolation {
-            rule: "TopicConfig",
+            rule: CONFIG_RULE,
             message: format!(
                 "topics in {subject} may not set {}: use only the allowed configs ({})",
                 names.join(", "),
@@ -221,7 +219,7 @@ impl Tenant {
         subject: &str,
         before: Option<TopicShape<'_>>,
         after: TopicShape<'_>,
-        defaults: Layers<'_>,
+        is_default: IsDefault<'_>,
     ) -> Vec<PolicyViolation> {
         if self.policy.exempts(after) {
             return Vec::new();
@@ -229,7 +227,7 @@ impl Tenant {
         // A topic that leaves the exemption cannot keep what it got through it.
         let before = before.filter(|it| !self.policy.exempts(*it));
         let mut violations =
-            Vec::from_iter(self.policy.check_configs(subject, before, after, defaults));
+            Vec::from_iter(self.policy.check_configs(subject, before, after, is_default));
         let new = after.retention();
         let old = before.filter(|it| it.partitions >= after.partitions).map(TopicShape::retention);
         let limits_local = self.limit(Limit::StorageBytes).is_some();
@@ -364,7 +362,6 @@ mod tests {
 
     #[test]
     fn bounds_restrict_values_of_allowed_configs() {
-        let none = configs(&[]);
         for (entry, value, expected) in [
             ("a", "-1", true),
             ("a=..9", " 9", true),
@@ -379,26 +376,8 @@ mod tests {
         ] {
             let policy = TopicPolicy { configs: Some(vec![entry.into()]), ..Default::default() };
             let topic = TopicShape { partitions: 1, configs: &configs(&[("a", value)]) };
-            let violation = policy.check_configs("shop", None, topic, Layers::of_file(&none));
+            let violation = policy.check_configs("shop", None, topic, &|_, _| false);
             assert_eq!(violation.is_none(), expected, "{entry} {value}");
-        }
-    }
-
-    #[test]
-    fn accepts_values_that_equal_defaults_of_brokers() {
-        let file = configs(&[("min.insync.replicas", "2"), ("log.retention.hours", "1")]);
-        let policy = TopicPolicy { configs: Some(Vec::new()), ..Default::default() };
-        for (name, value, expected) in [
-            ("message.timestamp.type", "CreateTime", true),
-            ("min.insync.replicas", " 2", true),
-            ("min.insync.replicas", "1", false),
-            ("retention.ms", "3600000", true),
-            ("retention.ms", "604800000", false),
-            ("unknown", "1", false),
-        ] {
-            let topic = TopicShape { partitions: 1, configs: &configs(&[(name, value)]) };
-            let violation = policy.check_configs("shop", None, topic, Layers::of_file(&file));
-            assert_eq!(violation.is_none(), expected, "{name}={value}");
         }
     }
 

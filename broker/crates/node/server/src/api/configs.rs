@@ -12,6 +12,7 @@ mod links;
 pub(super) mod list_config_resources;
 mod registry_topic;
 mod resource_id;
+pub(super) mod tenant_defaults;
 mod tenants;
 mod throttled_replicas;
 mod tls_change;

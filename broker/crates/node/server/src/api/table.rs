@@ -26,7 +26,7 @@ pub const ROUTES: &[Route] = &[
     route!(ListGroupsRequest, groups::list_groups::handle, coordinators),
     route!(SaslHandshakeRequest, security::sasl_handshake::handle),
     route!(ApiVersionsRequest, cluster::api_versions::handle, cluster, monitoring),
-    forwarded!(CreateTopicsRequest, topics::create_topics::handle, cluster),
+    route!(CreateTopicsRequest, topics::create_topics::handle),
     route!(DeleteTopicsRequest, topics::delete_topics::handle, cluster),
     route!(DeleteRecordsRequest, data::delete_records::handle, cluster, replicas),
     route!(InitProducerIdRequest, data::init_producer_id::handle, cluster, coordinators),

@@ -8,6 +8,7 @@ use barnabas_wire::api::alter_configs::{
 use super::config_resource::alter;
 use super::registry_topic::take_policy_changes;
 use super::resource_id::ResourceId;
+use super::tenant_defaults::take_overridden;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -22,6 +23,7 @@ pub(crate) async fn handle(
     mut request: AlterConfigsRequest,
 ) -> AlterConfigsResponse {
     let mut rejected = take_policy_changes(ctx, &mut request.resources, id, change);
+    rejected.extend(take_overridden(ctx, &mut request.resources, id, change));
     rejected.extend(take_misdirected(cluster, ctx, &mut request.resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut request.resources, id, change));
     let mut response = AlterConfigsResponse::default();

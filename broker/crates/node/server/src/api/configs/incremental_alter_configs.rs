@@ -15,6 +15,7 @@ use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
 use super::registry_topic::take_policy_changes;
 use super::resource_id::ResourceId;
+use super::tenant_defaults::take_overridden;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use super::{links, transactional_ids};
 use crate::access::Operation;
@@ -40,6 +41,7 @@ pub(crate) async fn handle(
     let is_id = |it: &mut AlterConfigsResource| it.resource_type == TRANSACTIONAL_ID_RESOURCE;
     let ids: Vec<_> = resources.extract_if(.., is_id).collect();
     let mut rejected = take_policy_changes(ctx, &mut resources, id, change);
+    rejected.extend(take_overridden(ctx, &mut resources, id, change));
     rejected.extend(take_misdirected(cluster, ctx, &mut resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut resources, id, change));
     let mut response = IncrementalAlterConfigsResponse::default();

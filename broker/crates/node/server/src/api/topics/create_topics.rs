@@ -8,6 +8,8 @@ use barnabas_wire::api::create_topics::{
 use super::restore_topic;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::api::configs::tenant_defaults::take_overridden_topics;
+use crate::api::forward::forward;
 use crate::api::mutations::Mutations;
 use crate::api::resource_error::no_controller;
 use crate::node::ClusterState;
@@ -17,10 +19,23 @@ const THROTTLED_SINCE: i16 = 6;
 
 /// On return, the topics are usable.
 pub(crate) async fn handle(
-    cluster: &ClusterState,
     ctx: &RequestContext,
-    request: CreateTopicsRequest,
+    mut request: CreateTopicsRequest,
 ) -> CreateTopicsResponse {
+    let rejected = take_overridden_topics(ctx, &mut request.topics);
+    let mut response = CreateTopicsResponse::default();
+    if rejected.is_empty() || !request.topics.is_empty() {
+        response = forward(ctx, request, |ctx, request| Box::pin(create(ctx, request))).await;
+    }
+    let rejected = rejected.into_iter();
+    response
+        .topics
+        .extend(rejected.map(|(topic, it)| error_result(topic.name, it.code, it.message)));
+    response
+}
+
+async fn create(ctx: &RequestContext, request: CreateTopicsRequest) -> CreateTopicsResponse {
+    let cluster = &ctx.node().cluster;
     if request.topics.iter().any(|topic| !topic.restore_from.is_empty()) {
         return Box::pin(restore_topic::handle(ctx, request)).await;
     }

@@ -1,0 +1,85 @@
+//! A tenant's topic may set any config to its default. The controller checks this, but does not know
+//! the defaults in the brokers' files. So brokers reject the values that their files override.
+
+use std::collections::BTreeMap;
+
+use barnabas_metadata::config::{AlterOp, Layers};
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::tenant::policy::{CONFIG_RULE, TopicShape};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_topics::CreatableTopic;
+
+use super::resource_id::ResourceId;
+use super::tls_change::ConfigChange;
+use crate::access::{Operation, Resource};
+use crate::api::RequestContext;
+use crate::api::resource_error::ResourceError;
+
+/// Removes the changes that set an overridden default from a request, and returns them with errors.
+pub(super) fn take_overridden<R>(
+    ctx: &RequestContext,
+    resources: &mut Vec<R>,
+    id: fn(&R) -> ResourceId<'_>,
+    change: fn(&R) -> ConfigChange<'_>,
+) -> Vec<(R, ResourceError)> {
+    take(resources, |resource| {
+        let ResourceId { resource_type, name } = id(resource);
+        if resource_type != ConfigResourceType::Topic.value() {
+            return None;
+        }
+        let edits = change(resource).edits.into_iter().filter(|it| it.1 == Some(AlterOp::Set));
+        violation(ctx, name, 0, edits.filter_map(|(name, _, value)| Some((name, value?))))
+            .filter(|_| ctx.allows_unaudited(Operation::AlterConfigs, Resource::Topic(name)))
+    })
+}
+
+/// Like [`take_overridden`], for new topics.
+pub(crate) fn take_overridden_topics(
+    ctx: &RequestContext,
+    topics: &mut Vec<CreatableTopic>,
+) -> Vec<(CreatableTopic, ResourceError)> {
+    take(topics, |topic| {
+        let configs = topic.configs.iter().filter_map(|it| Some((&*it.name, it.value.as_deref()?)));
+        let resources = [Resource::Cluster, Resource::Topic(&topic.name)];
+        violation(ctx, &topic.name, topic.num_partitions.into(), configs)
+            .filter(|_| resources.into_iter().any(|it| ctx.allows_unaudited(Operation::Create, it)))
+    })
+}
+
+fn take<R>(
+    all: &mut Vec<R>,
+    check: impl Fn(&R) -> Option<ResourceError>,
+) -> Vec<(R, ResourceError)> {
+    let mut errors = Vec::new();
+    let is_rejected = |it: &mut R| check(it).map(|error| errors.push(error)).is_some();
+    let rejected: Vec<R> = all.extract_if(.., is_rejected).collect();
+    rejected.into_iter().zip(errors).collect()
+}
+
+/// `partitions` counts only if the topic is new.
+fn violation<'a>(
+    ctx: &RequestContext,
+    topic: &str,
+    partitions: i64,
+    set: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Option<ResourceError> {
+    let cluster = &ctx.node().cluster;
+    let image = cluster.image.load_full();
+    let mut tenants = image.tenants.of_topic(topic).filter(|it| !it.policy.delegated).peekable();
+    tenants.peek()?;
+    let (live, before) = (cluster.config(&image), image.topic_shape(topic));
+    let mut configs = before.map(|it| it.configs.clone()).unwrap_or_default();
+    configs.extend(set.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    let partitions = before.map_or(partitions, |it| it.partitions);
+    let (after, no_file) = (TopicShape { partitions, configs: &configs }, BTreeMap::new());
+    let own = live.layers();
+    let shared = Layers { default_broker: own.default_broker, ..Layers::of_file(&no_file) };
+    // The controller judges all other values.
+    let passes = |name: &str, value: &str| {
+        own.is_topic_default(name, value) || !shared.is_topic_default(name, value)
+    };
+    let mut found = tenants
+        .flat_map(|it| it.check_topic(&format!("tenant {}", it.name), before, after, &passes));
+    let message = found.find(|it| it.rule == CONFIG_RULE)?.message;
+    Some(ResourceError::new(ErrorCode::POLICY_VIOLATION, message))
+}
