@@ -51,6 +51,16 @@ pub struct LocalRetention {
 }
 
 impl LogConfig {
+    /// Whether retention keeps records whose newest is from `newest_ms`, and which `later_bytes`
+    /// follow. Records without a timestamp do not age.
+    pub(crate) fn retains(&self, newest_ms: i64, later_bytes: u64, now_ms: i64) -> bool {
+        let is_old = self.retention_ms >= 0
+            && newest_ms >= 0
+            && now_ms.saturating_sub(newest_ms) > self.retention_ms;
+        let is_excess = u64::try_from(self.retention_bytes).is_ok_and(|kept| later_bytes >= kept);
+        !(self.delete && (is_old || is_excess))
+    }
+
     /// Whether to keep the leader epochs below the log start. After a rollback, Apache Kafka
     /// deletes the records in its remote storage whose epochs it does not find.
     pub(crate) fn keeps_old_epochs(&self) -> bool {

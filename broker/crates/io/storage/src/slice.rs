@@ -5,6 +5,7 @@ mod codec;
 use std::ops::Range;
 
 pub use self::codec::SliceIndexError;
+use crate::config::LogConfig;
 use crate::epoch::EpochEntry;
 use crate::index::AbortedTxn;
 use crate::producer::ProducerEntry;
@@ -74,6 +75,20 @@ impl SliceIndex {
     pub fn chunk_bytes(&self, number: usize) -> Range<u64> {
         let position = |at: usize| self.chunks.get(at).map_or(self.size, |chunk| chunk.position);
         position(number)..position(number.saturating_add(1))
+    }
+
+    /// The offset of the first chunk that retention keeps, if `later_bytes` follow the slice.
+    #[must_use]
+    pub fn retained_start(&self, config: &LogConfig, later_bytes: u64, now_ms: i64) -> i64 {
+        let kept = self.chunks.iter().enumerate().find(|(number, chunk)| {
+            let left = self.size.saturating_sub(self.chunk_bytes(*number).end) + later_bytes;
+            config.retains(chunk.max_timestamp, left, now_ms)
+        });
+        match kept {
+            Some((1.., chunk)) => chunk.offset,
+            None if !self.chunks.is_empty() => self.end_offset,
+            _ => self.base_offset,
+        }
     }
 
     /// First offsets of the transactions that are open at `end_offset`.

@@ -33,7 +33,7 @@ pub(super) fn run(partitions: &Partitions, dir: &Arc<LogDir>) {
     let now_ms = partitions.clock().wall_ms();
     for replica in of_tenants.iter().filter_map(|key| partitions.get(key)) {
         attempt(&replica, || {
-            trim(&replica, now_ms);
+            trim(&replica, now_ms)?;
             replica.apply_retention(now_ms)?;
             roll(&replica, now_ms)
         });
@@ -92,16 +92,20 @@ fn roll(replica: &Replica, now_ms: i64) -> Result<(), LogError> {
 }
 
 /// Advances a leader's log start offset inside a segment. Followers adopt it with their next fetch.
-fn trim(replica: &Replica, now_ms: i64) {
-    if replica.leading_epoch().is_none() {
-        return;
-    }
+pub(super) fn trim(replica: &Replica, now_ms: i64) -> Result<(), LogError> {
+    let (Some(epoch), log) = (replica.leading_epoch(), &replica.log) else { return Ok(()) };
     // A corrupt batch is for fetches to report. Retention of whole segments still applies.
-    let Ok(start) = replica.log.retained_start(now_ms) else { return };
-    if start > replica.log.start_offset()
-        && let Err(error) = replica.delete_records(start)
+    let retained = |from| log.retained_from(from, now_ms).ok().filter(|start| *start > from);
+    if log.config().local_retention.is_some() || log.has_remote() {
+        // Tiered storage advances the start of such a log, and uploads only closed segments.
+        let active = log.segments().last().map_or(0, |segment| segment.base_offset);
+        if retained(active.max(log.start_offset())).is_some() {
+            return replica.roll(now_ms);
+        }
+    } else if let Some(start) = retained(log.start_offset())
+        && let Err(error) = replica.advance_log_start(epoch.0, start)
     {
-        // A former leader, or the read-only copy of a cluster link.
         tracing::debug!(partition = %replica.key, %error, "cannot advance the log start offset");
     }
+    Ok(())
 }

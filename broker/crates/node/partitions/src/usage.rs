@@ -13,6 +13,8 @@ use barnabas_quotas::{TokenBucket, Window};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::api::broker_heartbeat::TenantTallies;
 
+use crate::PartitionKey;
+
 /// Bytes per second of tombstones that a full tenant may write to this broker.
 const TOMBSTONE_RATE: f64 = 256.0 * 1024.0;
 const TOMBSTONE_BURST: Window = Window { samples: 4, sample: Duration::from_secs(1) };
@@ -29,6 +31,7 @@ pub struct UsageLimits {
     /// [`Ledger::full_tenants`], which Produce reads without a lock.
     full: ArcSwap<BTreeMap<Arc<str>, u64>>,
     tombstones: Mutex<BTreeMap<Arc<str>, Tombstones>>,
+    stored_bytes: ArcSwap<BTreeMap<PartitionKey, u64>>,
 }
 
 /// The tombstones that a tenant has written to this broker since it became full.
@@ -42,8 +45,17 @@ struct Tombstones {
 
 impl UsageLimits {
     pub(crate) fn new(metrics: Arc<Metrics>) -> Self {
-        let (ledger, full, tombstones) = (Mutex::default(), ArcSwap::default(), Mutex::default());
-        Self { metrics, ledger, full, tombstones }
+        Self { metrics, ..Self::default() }
+    }
+
+    /// What a partition that this broker leads counted for its tenants at the last measurement.
+    pub fn stored_bytes(&self, partition: &PartitionKey) -> Option<u64> {
+        self.stored_bytes.load().get(partition).copied()
+    }
+
+    /// Replaces all results of [`Self::stored_bytes`].
+    pub fn set_stored_bytes(&self, all: BTreeMap<PartitionKey, u64>) {
+        self.stored_bytes.store(Arc::new(all));
     }
 
     /// Locks the ledger. Coordinators do so under a shard's lock, so take no other lock meanwhile.

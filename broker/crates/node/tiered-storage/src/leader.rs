@@ -28,6 +28,8 @@ pub(crate) struct Leader<'a> {
     pub(crate) epoch: i32,
     /// Receives the segments that are about to be removed from the manifest.
     pub(crate) on_expired: &'a (dyn Fn(&[RemoteSegment]) + Sync),
+    /// Decides whether retention applies inside the oldest segment.
+    pub(crate) take_trim: &'a (dyn Fn(&RemoteSegment) -> bool + Sync),
 }
 
 /// What a leader uploads next.
@@ -52,6 +54,7 @@ impl Leader<'_> {
         if self.drop_segments(&mut writer).await? {
             let own = lineage(&replica.log).common_prefix(writer.manifest().segments());
             release_uploaded(bucket, replica, own).await?;
+            self.trim_oldest(writer.manifest()).await?;
             match self.next_upload(writer.manifest()).await? {
                 NextUpload::Until(until) => {
                     self.count(TieringCounter::CopyRequests, 1);
@@ -134,6 +137,24 @@ impl Leader<'_> {
             .inspect_err(|_| self.count(TieringCounter::DeleteErrors, (dropped > 0).into()))?;
         (self.on_expired)(&[]);
         Ok(true)
+    }
+
+    /// Advances the log start offset inside the oldest segment, as DeleteRecords would.
+    async fn trim_oldest(&self, manifest: &Manifest) -> Result<(), BucketError> {
+        let oldest = manifest.segments().first().filter(|it| (self.take_trim)(it));
+        let Some(oldest) = oldest else { return Ok(()) };
+        let index = self.bucket.index(oldest).await?;
+        let (remote, end) = (manifest.log_bytes() - oldest.log_bytes, manifest.next_offset());
+        let (epoch, now_ms) = (self.epoch, self.bucket.clock.wall_ms());
+        let trim = move |replica: &Replica| {
+            let later = remote + replica.log.size_from(end).map_err(BucketError::local)?;
+            let start = index.retained_start(&replica.log.config(), later, now_ms);
+            if start > replica.log.start_offset() {
+                replica.advance_log_start(epoch, start).map_err(BucketError::local)?;
+            }
+            Ok(())
+        };
+        self.on_disk(trim).await?
     }
 
     async fn next_upload(&self, manifest: &Manifest) -> Result<NextUpload, BucketError> {

@@ -68,6 +68,10 @@ struct Entry {
     error: Option<String>,
     /// The size and the number of the segments whose removal is not committed.
     expired: (u64, u64),
+    /// Whether the next step applies retention inside the oldest segment.
+    is_reclaiming: bool,
+    /// The end offset of the segment to which a step has done so since the last scan.
+    trimmed: Option<i64>,
 }
 
 impl Entry {
@@ -90,7 +94,7 @@ impl Schedule {
             let has_task = seen.is_leader || seen.awaits_manifest;
             let kept =
                 previous.remove(&id).filter(|it| has_task && it.seen.is_leader == seen.is_leader);
-            let mut entry = Entry { seen, ..kept.unwrap_or_default() };
+            let mut entry = Entry { seen, trimmed: None, ..kept.unwrap_or_default() };
             let Observation { pending_segments, is_urgent, .. } = entry.seen;
             let is_waiting = pending_segments > 0 || is_urgent || entry.error.is_some();
             entry.waiting_since_ms = is_waiting.then(|| entry.waiting_since_ms.unwrap_or(now_ms));
@@ -109,6 +113,24 @@ impl Schedule {
     /// Takes the next partition. The caller must [`finish`](Self::finish) it.
     pub(crate) fn start_next(&mut self, only_urgent: bool) -> Option<PartitionId> {
         self.urgent.pop_front().or_else(|| self.queue.pop_front_if(|_| !only_urgent))
+    }
+
+    /// Queues a leader whose tenant runs out of storage, unless its task is failing.
+    pub(crate) fn reclaim(&mut self, id: PartitionId) {
+        let entry = self.partitions.get_mut(&id);
+        if let Some(entry) = entry.filter(|it| it.seen.is_leader && it.error.is_none()) {
+            entry.is_reclaiming = true;
+            self.enqueue(id);
+        }
+    }
+
+    /// Whether a running step should apply retention inside `oldest`. That downloads its index, so
+    /// it happens once between two scans.
+    pub(crate) fn take_trim(&mut self, id: PartitionId, oldest: &RemoteSegment) -> bool {
+        let end = oldest.end_offset;
+        self.partitions.get_mut(&id).is_some_and(|entry| {
+            std::mem::take(&mut entry.is_reclaiming) && entry.trimmed.replace(end) != Some(end)
+        })
     }
 
     /// Records the segments that a running step is about to remove.

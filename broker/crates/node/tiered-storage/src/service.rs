@@ -77,6 +77,13 @@ impl TieredStorage {
         self.scan_due.notify_one();
     }
 
+    /// Uploads a partition's closed segments and applies its retention at once, also inside a
+    /// segment. Does nothing unless this broker leads it.
+    pub fn reclaim(&self, partition: PartitionKey) {
+        self.schedule().reclaim(partition_id(partition));
+        self.queued.notify_one();
+    }
+
     /// Claims the bucket and runs the partitions' tasks, until the future is dropped. The broker's
     /// metadata must have caught up. `voters` returns the current voters of the metadata quorum.
     pub async fn run(self: Arc<Self>, voters: Voters) {
@@ -241,9 +248,11 @@ impl TieredStorage {
         let metrics = self.partitions.metrics.tiering();
         let id = partition_id(replica.key);
         let on_expired = &|segments: &[RemoteSegment]| self.schedule().set_expired(id, segments);
+        let take_trim = &|oldest: &RemoteSegment| self.schedule().take_trim(id, oldest);
         let (bucket, image) = (&*self.bucket, &*self.image);
-        let result =
-            Leader { bucket, image, voters, metrics, replica, epoch, on_expired }.step().await;
+        let leader =
+            Leader { bucket, image, voters, metrics, replica, epoch, on_expired, take_trim };
+        let result = leader.step().await;
         if leads(replica, epoch) {
             return result;
         }

@@ -14,6 +14,8 @@ use barnabas_metadata::record::{
     UnregisterBrokerRecord,
 };
 use barnabas_objects::{Condition, ObjectStore};
+use barnabas_partitions::{Intervals, maintain};
+use barnabas_runtime::machine;
 use barnabas_storage::SliceIndex;
 use barnabas_tiering::status::BucketState;
 use barnabas_tiering::{ClaimError, Committer};
@@ -347,5 +349,36 @@ fn only_owner_can_claim_prefix() {
         // A new broker has only the metadata. After all topics are deleted, only the token is left.
         bucket("c", &store).claim(&owner.image.load_full(), &[]).await.unwrap();
         bucket("c", &store).claim(&empty, owner.partitions.dirs()).await.unwrap();
+    });
+}
+
+#[test]
+fn reclaims_inside_segment_only_what_is_uploaded() {
+    simulate(|store| async move {
+        let broker = Broker::start(&store, 0).await;
+        broker.set("internal.segment.bytes", "100000000").await;
+        broker.set("local.retention.bytes", "100000").await;
+        broker.set("retention.bytes", "100000").await;
+        let replica = broker.replica();
+        let intervals = Intervals::default();
+        machine::spawn(maintain(Arc::clone(&broker.partitions), replica.dir(), intervals));
+        broker.produce(2_000);
+        let reclaim = async || {
+            for _ in 0..4 {
+                replica.reclaim();
+                broker.service.reclaim(KEY);
+                wait(2).await;
+            }
+            replica.log.start_offset()
+        };
+        store.inject(".log", Fault::Hang);
+        assert_eq!(reclaim().await, 0);
+        store.heal();
+        wait(120).await;
+        // The index has an entry for every 256 KiB.
+        assert!((1_650..1_910).contains(&reclaim().await));
+        let before = broker.requests();
+        reclaim().await;
+        assert!(broker.requests() <= before + 1, "reads the index once per scan");
     });
 }

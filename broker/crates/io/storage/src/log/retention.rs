@@ -95,28 +95,24 @@ impl Log {
         Ok(result)
     }
 
-    /// The log start offset if retention applied to batches instead of segments. It is at most the
-    /// high watermark. A tiered log keeps its start, which the retention of the bucket advances.
+    /// The first offset at or after `from` that retention would keep if it applied to batches
+    /// instead of segments. It passes neither the high watermark nor an open transaction. Ignores
+    /// the records in the bucket, and whether the local ones are uploaded.
     ///
     /// # Errors
     ///
     /// Fails on a disk error or if the log is corrupt.
-    pub fn retained_start(&self, now_ms: i64) -> Result<i64, ReadError> {
-        let (config, high_watermark) = (self.config(), self.high_watermark());
-        if !config.delete || config.local_retention.is_some() || self.has_remote() {
-            return Ok(self.start_offset());
-        }
-        let is_expired = |at_ms: i64| {
-            config.retention_ms >= 0 && at_ms >= 0 && now_ms - at_ms > config.retention_ms
-        };
-        let is_excess = |left| u64::try_from(config.retention_bytes).is_ok_and(|kept| left >= kept);
+    pub fn retained_from(&self, from: i64, now_ms: i64) -> Result<i64, ReadError> {
+        let config = self.config();
+        let stable = self.high_watermark().min(self.first_unstable_offset().unwrap_or(i64::MAX));
         self.with_view(|view| {
-            let (mut start, segments) = (view.start, &view.segments[view.floor(view.start)..]);
+            let mut start = from.max(view.start);
+            let segments = &view.segments[view.floor(start)..];
             let sizes: Vec<u64> = segments.iter().map(|segment| segment.size()).collect();
             let mut left: u64 = sizes.iter().sum();
             // The timestamp is cached, so that an idle log's files stay closed.
-            if start == view.end
-                || !(is_excess(left) || segments[0].first_timestamp()?.is_some_and(is_expired))
+            if start >= view.end
+                || config.retains(segments[0].first_timestamp()?.unwrap_or(-1), left, now_ms)
             {
                 return Ok(start);
             }
@@ -126,9 +122,12 @@ impl Log {
                     let file = segment.file()?;
                     let mut walk = Walk::new(file.as_ref(), first.position, size);
                     while let Some(batch) = walk.next()? {
-                        if batch.header.last_offset() >= high_watermark
-                            || !(is_excess(left - batch.end())
-                                || is_expired(batch.header.max_timestamp))
+                        if batch.header.last_offset() >= stable
+                            || config.retains(
+                                batch.header.max_timestamp,
+                                left - batch.end(),
+                                now_ms,
+                            )
                         {
                             return Ok(start);
                         }

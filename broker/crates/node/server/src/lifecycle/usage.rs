@@ -28,14 +28,26 @@ const COMPACTION_ROUNDS: u32 = 15;
 const SWEEP_REQUESTS: u32 = 120;
 /// The smallest active segment that is closed for a tenant that is only near its limit.
 const ROLLED_BYTES_MIN: u64 = 1 << 20;
+/// Retention applies early if so many more rounds of growth would bring a tenant near its limit.
+/// The totals lag by about three.
+const GROWTH_ROUNDS: u64 = 5;
 
 /// Measures the partitions and coordinator shards that a broker leads.
 #[derive(Debug, Default)]
 pub struct UsageMeter {
     /// Cached, because finding a position reads the disk and keeps an idle log's files open.
     deleted: BTreeMap<PartitionKey, DeletedPrefix>,
+    /// The bytes that each tenant with a limit had on this broker's leaders.
+    previous_bytes: BTreeMap<Arc<str>, u64>,
     rounds_until_compaction: u32,
     requests_since_sweep: u32,
+}
+
+/// A tenant's replicas on this broker, and the stored bytes of those that lead.
+#[derive(Debug, Default)]
+struct TenantLogs {
+    replicas: Vec<Arc<Replica>>,
+    bytes: u64,
 }
 
 /// The part of a segment below the log start offset.
@@ -81,8 +93,7 @@ impl UsageMeter {
         }
     }
 
-    /// Applies retention early for tenants near their limit. Returns the replicas, followers
-    /// included, that should be compacted early.
+    /// Returns the replicas, followers included, that should be compacted early.
     async fn measure_logs(
         &mut self,
         node: &Node,
@@ -90,11 +101,12 @@ impl UsageMeter {
         measurement: &mut Measurement,
     ) -> BTreeSet<PartitionKey> {
         let (mut compactable, mut timeout) = (BTreeSet::new(), LOOKUP_TIMEOUT);
+        let (mut limited, mut stored) = (BTreeMap::<_, TenantLogs>::new(), BTreeMap::new());
         let topics: Vec<_> = image.topics.iter().collect();
         for topic in topics {
             consume_budget().await;
             let tenants: Vec<_> = image.tenants.of_topic(&topic.name).collect();
-            let level = tenants.iter().map(|tenant| storage_level(node, tenant)).max();
+            let level = tenants.iter().map(|tenant| storage_level(node, tenant, 0)).max();
             let Some(level) = level else { continue };
             let mut sizes = Vec::with_capacity(topic.partitions.len());
             if topic.partitions.values().any(|partition| !partition.has_leader()) {
@@ -107,12 +119,17 @@ impl UsageMeter {
                     if needs_compaction(&replica, level) {
                         compactable.insert(key);
                     }
-                    if level != Level::Normal {
-                        replica.reclaim();
-                    }
                     if state.leader == node.cluster.identity.node_id {
                         let local = self.local_bytes(&replica, &mut timeout).await;
                         found = Some(with_remote(node, &replica, local));
+                    }
+                    let bytes = found.map(|[Reading::Exact(it) | Reading::AtLeast(it), ..]| it);
+                    stored.extend(bytes.map(|bytes| (key, bytes)));
+                    for tenant in tenants.iter().filter(|it| it.limit(Limit::StoredBytes).is_some())
+                    {
+                        let logs = limited.entry(Arc::clone(&tenant.name)).or_default();
+                        logs.bytes += bytes.unwrap_or(0);
+                        logs.replicas.push(Arc::clone(&replica));
                     }
                 }
                 sizes.push((partition, found));
@@ -126,7 +143,28 @@ impl UsageMeter {
                 }
             }
         }
+        node.replicas.partitions.usage.set_stored_bytes(stored);
+        self.reclaim(node, image, limited).await;
         compactable
+    }
+
+    /// Applies retention early for the tenants that are near their limit, or will be soon.
+    async fn reclaim(&mut self, node: &Node, image: &Image, all: BTreeMap<Arc<str>, TenantLogs>) {
+        let previous = std::mem::take(&mut self.previous_bytes);
+        for (name, TenantLogs { replicas, bytes }) in all {
+            // The other brokers are assumed to grow as fast.
+            let growth = previous.get(&name).map_or(0, |before| bytes.saturating_sub(*before));
+            let coming = growth.saturating_mul(GROWTH_ROUNDS * image.cluster.broker_count() as u64);
+            let level = image.tenants.get(&name).map(|it| storage_level(node, it, coming));
+            self.previous_bytes.insert(name, bytes);
+            for replica in replicas.iter().filter(|_| level > Some(Level::Normal)) {
+                consume_budget().await;
+                replica.reclaim();
+                if let Some(tiered_storage) = &node.bucket_services.tiered_storage {
+                    tiered_storage.reclaim(replica.key);
+                }
+            }
+        }
     }
 
     /// The local bytes from the log start offset on, so that DeleteRecords lowers the usage before
@@ -182,10 +220,11 @@ async fn count_ids<C: Core>(
     measurement.add_shared(meter, topic.id, partitions, amounts);
 }
 
-fn storage_level(node: &Node, tenant: &Tenant) -> Level {
+/// The level that a tenant has with `coming` more bytes.
+fn storage_level(node: &Node, tenant: &Tenant, coming: u64) -> Level {
     let Some(max) = tenant.limit(Limit::StoredBytes) else { return Level::Normal };
     let used = node.replicas.partitions.usage.ledger().used(&tenant.name, Meter::StoredBytes);
-    Level::of(used.unwrap_or(0), max)
+    Level::of(used.unwrap_or(0).saturating_add(coming), max)
 }
 
 /// Without further appends, the active segment would never be closed and compacted.

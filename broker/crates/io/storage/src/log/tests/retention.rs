@@ -79,7 +79,7 @@ fn retention_by_size_keeps_at_least_the_limit() {
 }
 
 #[test]
-fn retained_start_keeps_every_batch_that_retention_keeps() {
+fn retained_from_keeps_every_batch_that_retention_keeps() {
     // Ten batches of two records, at 1,000 to 1,900 ms.
     let start = |segment_bytes, retention_ms, batches: i64, change: fn(&mut LogConfig)| {
         let log = small(&SimDisk::new(0), |config| config.segment_bytes = segment_bytes);
@@ -90,17 +90,13 @@ fn retained_start_keeps_every_batch_that_retention_keeps() {
         log.set_config(config);
         log.increment_start_offset(1).unwrap();
         log.set_high_watermark(18);
-        log.retained_start(2_000).unwrap()
+        log.retained_from(0, 2_000).unwrap()
     };
     for segment_bytes in [400, 1 << 20] {
         let limits = [(-1, -1), (700, -1), (-1, 3), (700, 9), (0, -1), (-1, 0), (-1, 10)];
         let found = limits.map(|(ms, batches)| start(segment_bytes, ms, batches, |_| {}));
         assert_eq!(found, [1, 6, 14, 6, 18, 18, 1]);
         assert_eq!(start(segment_bytes, 0, 0, |config| config.delete = false), 1);
-        let tier = |config: &mut LogConfig| {
-            config.local_retention = Some(crate::config::LocalRetention { ms: 0, bytes: 0 });
-        };
-        assert_eq!(start(segment_bytes, 0, 0, tier), 1);
     }
 }
 

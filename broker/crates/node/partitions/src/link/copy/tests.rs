@@ -131,6 +131,18 @@ async fn rejects_local_writes_until_released() {
 }
 
 #[tokio::test]
+async fn early_retention_trims_copy_up_to_open_transaction() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false), batch(2, 3, true)]).unwrap();
+    let Target { replica, partitions, .. } = &target;
+    let mut settings = Settings::clone(&replica.settings());
+    Arc::make_mut(&mut settings.log).retention_bytes = 0;
+    replica.apply_settings(Arc::new(settings), 0);
+    crate::reclaim::trim(replica, partitions.clock().wall_ms()).unwrap();
+    assert_eq!((replica.high_watermark(), replica.log.start_offset()), (4, 2));
+}
+
+#[tokio::test]
 async fn seal_by_epoch_adds_only_abort_markers() {
     for aborted in [0, 1] {
         let target = Target::with_form(&[1], SealForm::Epoch).await;

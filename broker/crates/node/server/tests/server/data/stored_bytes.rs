@@ -3,6 +3,7 @@
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::usage::Meter;
 use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_server::lifecycle::UsageMeter;
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
@@ -55,6 +56,20 @@ async fn retention_applies_inside_active_segment() {
     let kept = record(&server, 0).len() as u64;
     until("retention", async || measure(&server.node, Meter::StoredBytes).await == kept).await;
     assert_eq!(client.produce(0, record(&server, 3)).await.base_offset, 3);
+}
+
+#[tokio::test]
+async fn retention_applies_before_fast_producer_is_near_limit() {
+    let server = server::start(1, &[("retention.bytes", "1000")]).await;
+    server.commit(&[tenant(TOPIC, Limit::StoredBytes, 4 * LIMIT)]).await;
+    let (mut client, mut meter) = (server.connect().await, UsageMeter::default());
+    meter.measure(&server.node).await;
+    for sequence in 0..3 {
+        client.produce(0, record(&server, sequence)).await;
+    }
+    meter.measure(&server.node).await;
+    let replica = replica::find(&server.node, TOPIC, 0);
+    until("retention", async || replica.log.start_offset() == 2).await;
 }
 
 #[tokio::test]
