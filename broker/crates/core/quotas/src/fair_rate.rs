@@ -65,6 +65,12 @@ impl FairRate {
         }
     }
 
+    /// Whether the users together have taken more than the rate and its burst.
+    #[must_use]
+    pub fn has_debt(&self, now_ms: i64) -> bool {
+        self.total.tokens(self.window, self.limit, now_ms) < 0.0
+    }
+
     /// Forgives the debt that would take longer than `max` to repay.
     pub fn limit_debt(&mut self, max: Duration, now_ms: i64) {
         self.total.limit_debt(self.window, self.limit, self.limit * max.as_secs_f64(), now_ms);
@@ -80,7 +86,7 @@ impl FairRate {
         }
         self.next_sweep_ms = now_ms.saturating_add(self.window.sample_ms());
         let (window, share) = (self.window, self.share());
-        let has_debt = self.total.tokens(window, self.limit, now_ms) < 0.0;
+        let has_debt = self.has_debt(now_ms);
         self.users.retain(|_, own| {
             now_ms - own.used_ms < window.length_ms()
                 || has_debt && own.bucket.tokens(window, share, now_ms) < 0.0

@@ -11,7 +11,7 @@ use std::time::Duration;
 use barnabas_runtime::backpressure;
 use barnabas_runtime::network::Stream;
 use barnabas_wire::{FrameBuffer, FrameError};
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep, sleep, sleep_until};
 
@@ -171,6 +171,16 @@ struct Connection {
     draining: bool,
     /// A request that expects no response has failed, so later requests get no response.
     is_closing: bool,
+    output: Output,
+}
+
+/// The sending half of a connection. See [`Session::half_closes`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Output {
+    Open,
+    /// Closes once the outbox is empty. Later responses are discarded.
+    Closing,
+    Closed,
 }
 
 enum RequestSlot {
@@ -266,6 +276,7 @@ impl Connection {
             end_of_input: false,
             draining: false,
             is_closing: false,
+            output: Output::Open,
         }
     }
 
@@ -357,6 +368,7 @@ impl Connection {
             if let Poll::Ready(result) = written {
                 result?;
             }
+            self.close_output(cx)?;
             let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred { .. }));
             if (is_due && self.may_start_deferred()) || (self.may_start() && self.input.has_frame())
             {
@@ -392,6 +404,16 @@ impl Connection {
                 Poll::Ready(Err(error)) => return Err(error.into()),
             }
         }
+    }
+
+    fn close_output(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
+        if self.output == Output::Closing && self.outbox.is_empty() {
+            let closed = self.socket.poll(cx, |cx, stream| Pin::new(stream).poll_shutdown(cx))?;
+            if closed.is_ready() {
+                self.output = Output::Closed;
+            }
+        }
+        Ok(())
     }
 
     /// Waits until there is memory for the rest of the request that is arriving.
@@ -533,11 +555,17 @@ impl Connection {
     }
 
     fn send(&mut self, completed: CompletedRequest) -> io::Result<()> {
+        self.mute(completed.throttle);
+        if self.output != Output::Open {
+            return Ok(());
+        }
         if let Some(outgoing) = completed.outgoing {
             self.outbox.push(outgoing)?;
         }
-        self.mute(completed.throttle);
-        if completed.close_connection {
+        if completed.close_connection && self.session.half_closes() {
+            // The client's disconnect is detected only while reading.
+            (self.output, self.muted_until) = (Output::Closing, None);
+        } else if completed.close_connection {
             self.is_closing = true;
             self.abandon_requests();
         }

@@ -80,6 +80,12 @@ pub trait Session: Debug + Send + Sync {
         Duration::ZERO
     }
 
+    /// Whether [`CompletedRequest::close_connection`] ends only the responses. The requests that
+    /// the client has already sent then still run.
+    fn half_closes(&self) -> bool {
+        false
+    }
+
     /// Whether a broker has dedicated the connection to one of its HTTP clients.
     fn is_delegated(&self) -> bool {
         false

@@ -22,5 +22,6 @@ pub use handles::QuotaHandles;
 pub use quota::Quotas;
 pub use standard::StandardAuthorizer;
 pub(crate) use tenant_meter::{TenantMeter, TooManyConnections};
+pub(crate) use tenant_rates::PRODUCE_THROTTLE_MAX;
 pub use tenants::TenantAccounts;
 pub use usage::Usage;

@@ -52,7 +52,7 @@ impl Display for LimitUsage {
         let Self { tenant, limit, used, max } = self;
         let remedy = match limit {
             Limit::StoredBytes => "delete records or topics, shorten retention",
-            Limit::TransactionalIds => "reuse ids, wait for unused ones to expire",
+            Limit::TransactionalIds => "remove idle ids with `barnabas transaction delete`",
             Limit::Schemas => "permanently delete unused versions",
             _ => "delete unused ones",
         };

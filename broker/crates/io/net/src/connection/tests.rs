@@ -199,6 +199,10 @@ impl Session for DelayedService {
         self.1.clone()
     }
 
+    fn half_closes(&self) -> bool {
+        self.1.as_deref() == Some("rejected")
+    }
+
     fn inherited_throttle(&self) -> Duration {
         Duration::from_secs(u64::from(self.1.as_deref() == Some("throttled")))
     }
@@ -356,6 +360,18 @@ async fn tenant_resumes_after_using_up_its_time() {
     client.write_all(&frames(&[[0, 1, HANGS_UP]])).await.unwrap();
     assert!(client.read_u8().await.is_err());
     assert_eq!(service.0.load(Ordering::Relaxed), 21);
+}
+
+#[tokio::test(start_paused = true)]
+async fn half_closed_connection_runs_requests_until_client_closes() {
+    let service = DelayedService(Arc::default(), Some("rejected".into()));
+    let mut client = connect(service.clone());
+    client.write_all(&frames(&[[0, 1, HANGS_UP]])).await.unwrap();
+    assert!(client.read_u8().await.is_err());
+    client.write_all(&frames(&[[1, 1, HANGS_UP], [2, 1, SUCCEEDS]])).await.unwrap();
+    drop(client);
+    sleep(Duration::from_secs(5)).await;
+    assert_eq!((service.0.load(Ordering::Relaxed), Arc::strong_count(&service.0)), (3, 1));
 }
 
 #[tokio::test(start_paused = true)]

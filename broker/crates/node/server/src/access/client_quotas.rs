@@ -13,7 +13,6 @@ use barnabas_security::Requester;
 
 use super::handles::QuotaHandles;
 use super::metered::{Metered, SharedRate};
-use super::tenant_rates::PRODUCE_THROTTLE_MAX;
 use super::tenants::TenantAccounts;
 use super::{Quotas, Usage};
 
@@ -96,7 +95,6 @@ impl Quotas for ClientQuotas {
         let charged = handles.with_tenant(&self.tenants, requester.principal, |tenant| {
             let (user, now_ms) = (requester.principal.name(), self.clock.monotonic_ms());
             let shared = tenant.account.charge(user, usage, now_ms);
-            let shared = if usage.is_retriable { shared.min(PRODUCE_THROTTLE_MAX) } else { shared };
             let is_throttled = !shared.is_zero() && !usage.is_acquired;
             let wait = shared.max(self.charge_client(requester, usage, handles, is_throttled));
             if usage.fetched_bytes > 0 && (wait.is_zero() || usage.is_acquired) {

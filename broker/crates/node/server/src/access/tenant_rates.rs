@@ -11,11 +11,13 @@ use super::usage::Usage;
 const PRODUCER_TTL_MS: i64 = 600_000;
 /// Half of the time in which clients expect a connection to be set up.
 const INHERITED_THROTTLE_MAX: Duration = Duration::from_secs(5);
-/// The longest throttle time of a producer that expects responses. Its requests would time out
-/// after 30 s, and it would send them again on a new connection.
-pub(super) const PRODUCE_THROTTLE_MAX: Duration = Duration::from_secs(20);
+/// The longest throttle time of a producer. Clients give up a connection after 30 s. They then send
+/// their requests again, or with acks=0 lose those in the socket's buffer.
+pub(crate) const PRODUCE_THROTTLE_MAX: Duration = Duration::from_secs(20);
 /// Producers with acks=0 can outrun a rate. A user must recover soon after they have stopped.
 const DEBT_MAX: Duration = Duration::from_secs(300);
+/// Such a user's new connections wait this long at most: until clients give up and try again.
+const UNACKNOWLEDGED_THROTTLE_MAX: Duration = Duration::from_secs(35);
 
 #[derive(Debug)]
 pub(super) struct TenantRates {
@@ -28,6 +30,8 @@ pub(super) struct TenantRates {
     /// New producer ids in Produce requests.
     used_ids: LimitedRate,
     admitted_ids: RecentCache<i64, ()>,
+    /// The users that have recently outrun their rate with acks=0.
+    outrunning: RecentCache<String, ()>,
 }
 
 impl TenantRates {
@@ -40,6 +44,7 @@ impl TenantRates {
             requested_ids: LimitedRate::default(),
             used_ids: LimitedRate::default(),
             admitted_ids: RecentCache::default(),
+            outrunning: RecentCache::default(),
         }
     }
 
@@ -71,7 +76,10 @@ impl TenantRates {
         let ids =
             self.requested_ids.charge_briefly(window, user, usage.producer_ids.into(), now_ms);
         let produced = self.produced.charge(window, user, usage.produced_bytes as f64, now_ms);
-        let wait = busy.max(ids).max(produced);
+        if usage.is_unacknowledged && produced > PRODUCE_THROTTLE_MAX {
+            self.outrunning.get(user.to_owned(), now_ms, PRODUCER_TTL_MS);
+        }
+        let wait = busy.max(ids).max(produced.min(PRODUCE_THROTTLE_MAX));
         if usage.fetched_bytes == 0 { wait } else { wait.max(self.fetched.excess(user, now_ms)) }
     }
 
@@ -83,7 +91,14 @@ impl TenantRates {
     /// The throttle time of a user's new connection.
     pub(super) fn inherited_throttle(&self, user: &str, now_ms: i64) -> Duration {
         let busy = self.busy.excess(user, now_ms).min(self.window.sample);
-        busy.max(self.produce_debt(user, now_ms)).min(INHERITED_THROTTLE_MAX)
+        let debt = self.produce_debt(user, now_ms);
+        // Records that cannot be rejected can only be kept from being sent.
+        let is_held = debt > PRODUCE_THROTTLE_MAX && self.outrunning.contains(&user.to_owned());
+        busy.max(debt).min(if is_held {
+            UNACKNOWLEDGED_THROTTLE_MAX
+        } else {
+            INHERITED_THROTTLE_MAX
+        })
     }
 
     /// Records bytes that are sent to a consumer.
@@ -104,16 +119,18 @@ impl TenantRates {
         true
     }
 
-    /// The average of a rate. Producer ids are tracked only while they have a limit.
+    /// The average of a rate, and at least its limit while a burst is being repaid. Producer ids
+    /// are tracked only while they have a limit.
     pub(super) fn average(&mut self, limit: Limit, now_ms: i64) -> Option<u64> {
-        let LimitedRate { rate, .. } = match limit {
+        let LimitedRate { rate, shares, limit: max } = match limit {
             Limit::SharedProducerByteRate => &mut self.produced,
             Limit::SharedConsumerByteRate => &mut self.fetched,
             Limit::SharedRequestPercentage => &mut self.busy,
             Limit::ProducerIdRate if self.used_ids.limit.is_some() => &mut self.used_ids,
             _ => return None,
         };
-        Some(rate.average(self.window, now_ms).round() as u64)
+        let floor = max.filter(|_| shares.as_ref().is_some_and(|it| it.has_debt(now_ms)));
+        Some(rate.average(self.window, now_ms).max(floor.unwrap_or(0.0)).round() as u64)
     }
 }
 
@@ -203,7 +220,25 @@ mod tests {
     fn debt_is_bounded() {
         let mut rates = limited(Limit::SharedProducerByteRate, 1);
         let flood = Usage { produced_bytes: 1 << 30, ..Usage::default() };
-        assert_eq!(rates.charge("a", flood, 0), DEBT_MAX);
+        assert_eq!(rates.charge("a", flood, 0), PRODUCE_THROTTLE_MAX);
+        assert_eq!(rates.produce_debt("a", 0), DEBT_MAX);
+    }
+
+    #[test]
+    fn holds_new_connections_of_user_that_outruns_rate_without_acks() {
+        let mut rates = limited(Limit::SharedProducerByteRate, 100);
+        let flood = Usage { produced_bytes: 10_000, is_unacknowledged: true, ..Usage::default() };
+        assert_eq!(rates.charge("a", flood, 0), PRODUCE_THROTTLE_MAX);
+        let waits = [0, 60_000, 70_000, 90_000].map(|ms| rates.inherited_throttle("a", ms));
+        assert_eq!(waits, [35, 29, 5, 0].map(Duration::from_secs));
+    }
+
+    #[test]
+    fn rate_shows_limit_until_debt_is_repaid() {
+        let mut rates = limited(Limit::SharedProducerByteRate, 100);
+        rates.charge("a", Usage { produced_bytes: 10_000, ..Usage::default() }, 0);
+        let shown = [60_000, 90_000].map(|ms| rates.average(Limit::SharedProducerByteRate, ms));
+        assert_eq!(shown, [Some(100), Some(0)]);
     }
 
     #[test]

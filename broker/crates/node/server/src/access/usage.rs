@@ -7,8 +7,8 @@ use std::time::Duration;
 pub struct Usage {
     /// Bytes of a Produce request.
     pub produced_bytes: usize,
-    /// Whether the producer expects a response, so that its later records can be rejected.
-    pub is_retriable: bool,
+    /// Whether the Produce request has acks=0, so that its records cannot be rejected.
+    pub is_unacknowledged: bool,
     /// Record bytes for a consumer. Sent and charged only if the consumer is not throttled.
     pub fetched_bytes: usize,
     /// Whether the fetched bytes are sent even to a throttled consumer, as in a share group.

@@ -15,7 +15,10 @@ use bytes::Bytes;
 use super::context::RequestContext;
 use super::queries;
 use super::reply::{IntoReply, Reply};
-use crate::access::Usage;
+use crate::access::{PRODUCE_THROTTLE_MAX, Usage};
+
+/// More than socket buffers hold: a client that sends this after a rejection has ignored it.
+const PIPELINED_BYTES_MAX: usize = 64 << 20;
 
 /// The APIs that a tenant's topic policy applies to.
 const TOPIC_CHANGES: [ApiKey; 5] = [
@@ -76,18 +79,25 @@ impl Call {
     /// Charges a Produce request on arrival if its tenant has a byte rate, because others start
     /// while it waits for replicas. Returns whether the request is throttled.
     pub(super) fn charge_early(&mut self) -> bool {
-        if self.context.key == ApiKey::Produce
-            && self.context.tenant_limit(Limit::SharedProducerByteRate).is_some()
-        {
-            // Records with acks=0 would be lost by a rejection, or by the disconnect after one.
-            let is_retriable = self.acks().is_some_and(|acks| self.context.expects_responses(acks));
-            let backoff = is_retriable.then(|| self.context.produce_backoff()).flatten();
-            let usage =
-                Usage { produced_bytes: self.frame_bytes, is_retriable, ..Usage::default() };
-            self.context.is_over_rate = backoff.is_some();
-            self.early_throttle = backoff.or_else(|| Some(self.context.charge(usage)));
+        if self.context.key != ApiKey::Produce {
+            return false;
         }
-        self.early_throttle.is_some_and(|throttle| !throttle.is_zero())
+        let (ctx, produced_bytes) = (&self.context, self.frame_bytes);
+        let rejected_bytes = ctx.count_successor(produced_bytes);
+        if rejected_bytes.is_none() && ctx.tenant_limit(Limit::SharedProducerByteRate).is_none() {
+            return false;
+        }
+        // Records with acks=0 would be lost by a rejection.
+        let acks = self.acks().unwrap_or(0);
+        let backoff = match rejected_bytes.filter(|_| acks != 0) {
+            Some(..=PIPELINED_BYTES_MAX) => Some(Duration::ZERO),
+            Some(_) => Some(PRODUCE_THROTTLE_MAX),
+            None => ctx.expects_responses(acks).then(|| ctx.produce_backoff()).flatten(),
+        };
+        let usage = Usage { produced_bytes, is_unacknowledged: acks == 0, ..Usage::default() };
+        let throttle = backoff.unwrap_or_else(|| ctx.charge(usage));
+        (self.context.is_over_rate, self.early_throttle) = (backoff.is_some(), Some(throttle));
+        !throttle.is_zero()
     }
 
     /// The `acks` of a Produce request, unless the request is malformed.

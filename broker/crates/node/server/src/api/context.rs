@@ -1,7 +1,7 @@
 //! Per-request context for handlers.
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -26,6 +26,15 @@ pub(super) struct ConnectionState {
     quotas: QuotaHandles,
     fetches: ConnectionFetches,
     has_unacknowledged_records: AtomicBool,
+    rejects_produce: AtomicBool,
+    rejected_bytes: AtomicUsize,
+}
+
+impl ConnectionState {
+    /// See [`RequestContext::reject_successors`].
+    pub(super) fn rejects_produce(&self) -> bool {
+        self.rejects_produce.load(Ordering::Relaxed)
+    }
 }
 
 /// A request's header and connection.
@@ -184,6 +193,23 @@ impl RequestContext {
     /// A limit of the client's tenant.
     pub(super) fn tenant_limit(&self, limit: Limit) -> Option<u64> {
         self.state.quotas.tenant_limit(&self.node.security.tenants, &self.principal, limit)
+    }
+
+    /// Whether an operation on the cluster is neither allowed nor explicitly denied.
+    pub(super) fn is_unspecified(&self, operation: Operation) -> bool {
+        !self.allows_unaudited(operation, Resource::Cluster)
+            && !self.security().authorizer.denies(self.requester(), operation, Resource::Cluster)
+    }
+
+    /// Rejects the later Produce requests of the connection, except those with acks=0.
+    pub(super) fn reject_successors(&self) {
+        self.state.rejects_produce.store(true, Ordering::Relaxed);
+    }
+
+    /// If a Produce request follows [`Self::reject_successors`], the bytes of all that did.
+    pub(super) fn count_successor(&self, bytes: usize) -> Option<usize> {
+        let count = || self.state.rejected_bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.state.rejects_produce().then(|| count().saturating_add(bytes))
     }
 
     /// Records the `acks` of a Produce request. Returns whether the connection has never used 0.

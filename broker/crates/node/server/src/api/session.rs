@@ -230,6 +230,10 @@ impl Session for ClientSession {
         })
     }
 
+    fn half_closes(&self) -> bool {
+        self.state.rejects_produce()
+    }
+
     fn is_delegated(&self) -> bool {
         self.delegation.get().is_some()
     }

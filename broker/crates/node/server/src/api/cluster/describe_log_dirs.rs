@@ -21,8 +21,7 @@ pub(crate) async fn handle(
     request: DescribeLogDirsRequest,
 ) -> DescribeLogDirsResponse {
     // A tenant has to see what fills its storage.
-    let tenant = ctx.principal.tenant();
-    let tenant = tenant.filter(|_| !ctx.allows_unaudited(Operation::Describe, Resource::Cluster));
+    let tenant = ctx.principal.tenant().filter(|_| ctx.is_unspecified(Operation::Describe));
     if tenant.is_none() && !ctx.allows(Operation::Describe, Resource::Cluster) {
         return DescribeLogDirsResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
@@ -39,8 +38,12 @@ pub(crate) async fn handle(
         });
         moves.clear();
     }
+    let partition = |replica: &Replica| {
+        let stored = tenant.and_then(|_| replicas.partitions.usage.stored_bytes(&replica.key));
+        current(replicas, replica, stored)
+    };
     let mut results = Vec::with_capacity(replicas.partitions.dirs().len());
-    for dir in replicas.partitions.dirs() {
+    for (number, dir) in replicas.partitions.dirs().iter().enumerate() {
         let is_requested = |replica: &Replica| {
             requested.as_ref().is_none_or(|requested| requested.contains(&topic_partition(replica)))
         };
@@ -48,15 +51,19 @@ pub(crate) async fn handle(
         let incoming = moves
             .iter()
             .filter(|moving| Arc::ptr_eq(&moving.target, dir) && is_requested(&moving.replica));
-        let here = here.map(|replica| (&**replica, current(replicas, replica)));
+        let here = here.map(|replica| (&**replica, partition(replica)));
         let incoming = incoming.map(|moving| (&*moving.replica, future(moving)));
         let mut result = describe(dir, here.chain(incoming).collect()).await;
         if tenant.is_some() {
-            (result.total_bytes, result.usable_bytes) = (-1, -1);
+            // Clients index the results by this name.
+            result.log_dir = format!("/{number}");
+            (result.total_bytes, result.usable_bytes, result.is_cordoned) = (-1, -1, false);
         }
         results.push(result);
     }
-    results.extend(replicas.partitions.absent_dirs().iter().map(|path| offline_result(path)));
+    if tenant.is_none() {
+        results.extend(replicas.partitions.absent_dirs().iter().map(|path| offline_result(path)));
+    }
     DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() }
 }
 
@@ -74,11 +81,16 @@ fn topic_partition(replica: &Replica) -> (String, i32) {
     (replica.topic().to_owned(), replica.key.partition)
 }
 
-fn current(replicas: &ReplicaManager, replica: &Replica) -> DescribeLogDirsPartition {
+/// `size` replaces the size on the volume.
+fn current(
+    replicas: &ReplicaManager,
+    replica: &Replica,
+    size: Option<u64>,
+) -> DescribeLogDirsPartition {
     let stats = replica.log.stats();
     DescribeLogDirsPartition {
         partition_index: replica.key.partition,
-        partition_size: i64::try_from(stats.size).unwrap_or(i64::MAX),
+        partition_size: i64::try_from(size.unwrap_or(stats.size)).unwrap_or(i64::MAX),
         offset_lag: (replica.high_watermark() - stats.end_offset).max(0),
         is_future_key: false,
         uploaded_size: uploaded_size(replicas, replica).unwrap_or(0),

@@ -61,12 +61,11 @@ pub(super) fn describe(
 /// Whether the principal may describe a resource only through
 /// [`TenantOption::AllowBrokerConfigs`]. A Deny ACL overrides that option.
 pub(super) fn is_limited_view(ctx: &RequestContext, image: &Image, resource_type: i8) -> bool {
-    let (operation, principal) = (Operation::DescribeConfigs, &ctx.principal);
+    let principal = &ctx.principal;
     let tenant = || image.tenants.of_principal(principal.name(), principal.groups());
     resource_type == ConfigResourceType::Broker.value()
         && tenant().is_some_and(|it| it.has(TenantOption::AllowBrokerConfigs))
-        && !ctx.allows_unaudited(operation, Resource::Cluster)
-        && !ctx.security().authorizer.denies(ctx.requester(), operation, Resource::Cluster)
+        && ctx.is_unspecified(Operation::DescribeConfigs)
 }
 
 /// The name to describe, where empty selects everything. Without a permission on the cluster, a

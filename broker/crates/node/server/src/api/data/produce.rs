@@ -429,7 +429,10 @@ impl<'a> Appends<'a> {
             && let Some(response) = rates::rejection(batch, replica)
         {
             // Without sequence numbers, a pipelined successor could overtake the retry.
-            self.hangs_up |= BatchHeader::parse(batch.records).is_ok_and(|it| !it.has_producer());
+            if BatchHeader::parse(batch.records).is_ok_and(|it| !it.has_producer()) {
+                self.ctx.reject_successors();
+                self.hangs_up = true;
+            }
             return Attempt::Done(response);
         }
         let Some(check) = SchemaCheck::new(batch) else {

@@ -121,7 +121,7 @@ async fn users_share_produce_rate() {
     assert!(metric(&server, "throttle_seconds_total") > 0.0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn user_far_above_produce_rate_must_retry_while_others_write() {
     let server = start(&[(Limit::SharedProducerByteRate, 1_000)]).await;
     let (bulk, small) = (connect_as(&server, "shop.a"), produce(0, records(&server, 1)));
@@ -135,10 +135,18 @@ async fn user_far_above_produce_rate_must_retry_while_others_write() {
     assert_eq!(rejections(&server, "sharedProducerByteRate"), 1.0);
     let idempotent = produce(0, batch(requests::idempotent(7, 0), server.now_ms(), &[b"v"]));
     for (request, closes) in [(&small, true), (&idempotent, false)] {
-        assert_eq!(bulk.start(9, request).await.unwrap().close_connection, closes);
+        let client = connect_as(&server, "shop.a");
+        assert_eq!(client.start(9, request).await.unwrap().close_connection, closes);
+        assert_eq!(client.0.half_closes(), closes);
     }
     let quiet = connect_as(&server, "shop.b");
     assert_eq!(result(quiet.call(9, &small).await), (ErrorCode::NONE, 1, 0));
+
+    // No pipelined request overtakes the retry, and none with acks=0 is lost.
+    set_limits(&server, &[]).await;
+    assert_eq!(result(bulk.call(9, &small).await), (ErrorCode::NOT_ENOUGH_REPLICAS, -1, 0));
+    bulk.start(9, &ProduceRequest { acks: 0, ..small.clone() }).await.unwrap();
+    assert_eq!(result(quiet.call(9, &small).await), (ErrorCode::NONE, 3, 0));
 }
 
 #[tokio::test]

@@ -1,20 +1,40 @@
 //! What a tenant's members see without a permission on the cluster.
 
-use barnabas_metadata::record::AccessControlEntryRecord;
+use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
 use barnabas_metadata::tenant::{Tenant, TenantOption, VISIBLE_BROKER_CONFIGS};
+use barnabas_metadata::usage::Meter;
 use barnabas_net::ListenerRole;
 use barnabas_security::Principal;
+use barnabas_server::node::NodeParts;
+use barnabas_storage::SimDisk;
 use barnabas_wire::api::DescribeLogDirsRequest;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{self, NODE};
-use crate::support::{deny_by_default, records};
+use crate::support::usage::measure;
+use crate::support::{Builder, deny_by_default, parts, records, replica, requests};
+
+fn deny_cluster(principal: &str) -> MetadataRecord {
+    let deny = AccessControlEntryRecord {
+        id: Uuid([9; 16]),
+        resource_type: 4,
+        resource_name: "kafka-cluster".into(),
+        pattern_type: 3,
+        principal: principal.into(),
+        host: "*".into(),
+        operation: 2,
+        permission_type: 2,
+    };
+    deny.into()
+}
 
 #[tokio::test]
 async fn member_sees_only_own_topics_that_it_may_describe() {
-    let tenant = Tenant::parse("shop", "principal=User:alice\ntopicPrefix=shop.").unwrap();
-    let mut metadata = vec![tenant.record()];
+    let tenant =
+        Tenant::parse("shop", "principal=User:alice\nprincipal=User:eve\ntopicPrefix=shop.")
+            .unwrap();
+    let mut metadata = vec![tenant.record(), deny_cluster("User:eve")];
     for (id, name) in [(1, "shop.open"), (2, "shop.hidden"), (3, "other.open")] {
         metadata.extend(records::topic(name, Uuid([id; 16]), 1, &[NODE]));
         let describe = AccessControlEntryRecord {
@@ -35,26 +55,47 @@ async fn member_sees_only_own_topics_that_it_may_describe() {
     let dir = client("alice").call(4, &request).await.results.remove(0);
     let names: Vec<&str> = dir.topics.iter().map(|topic| topic.name.as_str()).collect();
     assert_eq!((names, dir.total_bytes, dir.usable_bytes), (vec!["shop.open"], -1, -1));
-    let outsider = client("bob").call(4, &request).await;
-    assert_eq!(outsider.error_code, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    assert_eq!(dir.log_dir, "/0");
+    for user in ["bob", "eve"] {
+        let code = client(user).call(4, &request).await.error_code;
+        assert_eq!(code, ErrorCode::CLUSTER_AUTHORIZATION_FAILED, "{user}");
+    }
+
+    let (replica, clock) =
+        (replica::find(&broker.node, "shop.open", 0), broker.node.clock.as_ref());
+    let batch = requests::plain_record(clock.wall_ms(), b"value");
+    for _ in 0..3 {
+        replica.produce(&batch, false, true, clock).unwrap();
+    }
+    replica.delete_records(2).unwrap();
+    measure(&broker.node, Meter::StoredBytes).await;
+    let dir = client("alice").call(4, &request).await.results.remove(0);
+    let size = dir.topics[0].partitions[0].partition_size;
+    assert_eq!(size.try_into(), Ok(batch.len()), "deleted records do not count");
+}
+
+#[tokio::test]
+async fn broker_rejects_default_that_its_file_overrides() {
+    let config = [("log.retention.hours", "1")].iter().collect();
+    let builder = Builder::new(NodeParts { config, ..parts() }).on_sim_disk(SimDisk::new(1));
+    let broker = builder.start(&records::topic("shop.a", Uuid([1; 16]), 1, &[NODE])).await;
+    let mut shop = Tenant::parse("shop", "topicPrefix=shop.").unwrap();
+    shop.policy.configs = Some(vec!["retention.ms=..1000".into()]);
+    broker.commit(&[shop.record()]).await;
+    let week = "604800000";
+    let topic = requests::topic("shop.b", 1, 1, &[("retention.ms", week)]);
+    let created = broker.call(7, &requests::create_topics([topic])).await.topics.remove(0);
+    let alter = requests::set_config(2, "shop.a", "retention.ms", week);
+    let altered = broker.call(1, &alter).await.responses.remove(0);
+    assert_eq!([created.error_code, altered.error_code], [ErrorCode::POLICY_VIOLATION; 2]);
 }
 
 #[tokio::test]
 async fn option_shows_few_broker_configs_and_nothing_else() {
     let mut shop = Tenant::parse("shop", "principal=User:alice\nprincipal=User:eve").unwrap();
     shop.options.insert(TenantOption::AllowBrokerConfigs);
-    let deny = AccessControlEntryRecord {
-        id: Uuid([1; 16]),
-        resource_type: 4,
-        resource_name: "kafka-cluster".into(),
-        pattern_type: 3,
-        principal: "User:eve".into(),
-        host: "*".into(),
-        operation: 10,
-        permission_type: 2,
-    };
     let bank = Tenant::parse("bank", "principal=User:bob").unwrap();
-    let metadata = [shop.record(), bank.record(), deny.into()];
+    let metadata = [shop.record(), bank.record(), deny_cluster("User:eve")];
     let broker = broker::start_with(&metadata, |it| it.security.authorizer = deny_by_default());
     let broker = broker.await;
     let describe = async |user: &str, resource_type: i8, name: &str| {
