@@ -26,6 +26,7 @@ use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::output::{Format, Report, Table};
 use crate::suggestion::did_you_mean;
+use crate::text::print_note;
 use crate::undo::Undo;
 use crate::watch::Watch;
 
@@ -125,7 +126,11 @@ pub(crate) async fn run(
 }
 
 async fn show_usage(cluster: &Cluster, name: Option<&str>) -> Result<Report> {
-    Ok(listing(usage::table(&Box::pin(cluster.tenant_usage(name)).await?)))
+    let (tenants, silent) = usage::fetch(cluster, name).await?;
+    for id in silent {
+        print_note(&format!("broker {id} did not respond: its rates and rejections are missing"));
+    }
+    Ok(listing(usage::table(&tenants)))
 }
 
 fn listing(table: Table) -> Report {
@@ -269,7 +274,9 @@ async fn alter(
         cluster.replace_tenant(old, &new).await?;
         await_visible(cluster, name, Some(&new)).await;
     }
-    if new.principals != old.principals || new.topic_prefixes != old.topic_prefixes {
+    if (&new.principals, &new.topic_prefixes, &new.group_prefixes)
+        != (&old.principals, &old.topic_prefixes, &old.group_prefixes)
+    {
         changes.note(NO_ACCESS.to_owned());
     }
     notes.into_iter().for_each(|note| changes.note(note));
@@ -354,6 +361,9 @@ fn pitfalls(tenant: &Tenant, all: &[Tenant], live_brokers: &[i32]) -> Vec<String
     }
     if tenant.topic_prefixes.is_empty() && tenant.policy != TopicPolicy::default() {
         notes.push("topic rules have no effect without --prefix".to_owned());
+    }
+    if tenant.policy.configs.iter().flatten().any(|entry| entry.contains('=')) {
+        notes.push("topics can have the brokers' defaults, even outside the bounds".to_owned());
     }
     let named = tenant.policy.brokers.iter().chain(&tenant.policy.default_brokers).flatten();
     let missing: BTreeSet<_> = named.filter(|id| !live_brokers.contains(id)).collect();

@@ -8,7 +8,6 @@ use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{ClientError, retry};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_transactions::TransactionState;
-use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -29,8 +28,9 @@ pub(crate) enum TransactionCommand {
     /// Delete idle transactional IDs, so that they no longer count against a tenant's limit.
     ///
     /// An ID with an unfinished transaction is never deleted. A deleted ID no longer fences its
-    /// old producer, and a producer that still uses it must restart. You need Write on the ID. A
-    /// tenant's users can delete only its IDs; other users also need Alter on the cluster.
+    /// old producer, and the next transaction of a producer that still uses it fails. You need
+    /// Write on the ID. A tenant's users can delete only its IDs; other users also need Alter on
+    /// the cluster.
     Delete(Delete),
 }
 
@@ -41,7 +41,7 @@ pub(crate) struct Delete {
     ids: Vec<String>,
     /// Delete all idle IDs with this prefix that you may delete.
     #[arg(long, conflicts_with = "ids", requires = "idle")]
-    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    #[arg(value_parser = prefix)]
     prefix: Option<String>,
     /// Keep the IDs that were used within this time, such as `15m` or `24h`.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
@@ -49,6 +49,11 @@ pub(crate) struct Delete {
     /// Print the IDs that would be deleted, without deleting them.
     #[arg(long)]
     dry_run: bool,
+}
+
+fn prefix(text: &str) -> std::result::Result<String, &'static str> {
+    let is_valid = !text.is_empty() && !text.ends_with('*');
+    is_valid.then(|| text.to_owned()).ok_or("expected the start of the IDs, without a wildcard")
 }
 
 pub(crate) async fn run(cluster: &Cluster, command: &TransactionCommand) -> Result<Report> {

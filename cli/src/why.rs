@@ -2,6 +2,7 @@
 
 mod connect;
 
+use barnabas_client::cluster::Moves;
 use clap::Args;
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -66,14 +67,15 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
         None => (KAFKA_CLUSTER, arguments.cluster_in(&namespace).await?),
     };
     let name = object.name_any();
-    let mut partitions = unhealthy(&Metadata::default());
+    let mut partitions = unhealthy(&Metadata::default(), &Moves::default());
     if kind == KAFKA_CLUSTER && has_unhealthy_partitions(&object.data) {
-        let found = match connection.kafka_cluster(&name).await {
-            Ok(cluster) => cluster.metadata(None).await.map_err(Into::into),
-            Err(error) => Err(error),
+        let found = async {
+            let cluster = connection.kafka_cluster(&name).await?;
+            let metadata = cluster.metadata(None).await?;
+            Ok::<_, Error>(unhealthy(&metadata, &cluster.moves(&metadata).await))
         };
-        match found {
-            Ok(metadata) => partitions = unhealthy(&metadata),
+        match Box::pin(found).await {
+            Ok(table) => partitions = table,
             Err(error) => {
                 print_note(&format!("failed to list under-replicated partitions: {error}"));
             }
@@ -199,12 +201,12 @@ fn nodes(cluster: &Value) -> Table {
 }
 
 /// Lists up to [`SHOWN_MAX`] unhealthy partitions: offline first, then under-replicated.
-fn unhealthy(metadata: &Metadata) -> Table {
+fn unhealthy(metadata: &Metadata, moves: &Moves) -> Table {
     let topics = metadata.topics.iter();
     let all = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)));
     let is_online = |id: i32| metadata.brokers.contains_key(&id);
     let mut unhealthy: Vec<_> = all
-        .filter(|(_, it)| !is_online(it.leader_id) || it.isr_nodes.len() < it.replica_nodes.len())
+        .filter(|(name, it)| !is_online(it.leader_id) || moves.is_under_replicated(name, it))
         .collect();
     unhealthy.sort_by_key(|(_, it)| is_online(it.leader_id));
     let mut table = Table::new(&["topic", "partition", "leader", "replicas", "inSync"]);

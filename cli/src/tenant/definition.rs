@@ -53,8 +53,8 @@ pub(crate) struct Definition {
     /// `10Gi`.
     #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',', value_parser = limit)]
     limit: Vec<(Limit, u64)>,
-    /// Comma-separated configs that topics may set, or `none`. An integer config can have bounds,
-    /// such as `segment.bytes=50Mi..` or `retention.ms=..604800000`.
+    /// Comma-separated configs that topics may set, or `none`. Replaces the current list. An integer
+    /// config can have bounds, such as `segment.bytes=50Mi..` or `retention.ms=..604800000`.
     #[arg(long, value_name = "NAMES", value_parser = configs)]
     allowed_configs: Option<List<String>>,
     /// Lowest replication factor.
@@ -279,7 +279,8 @@ fn configs(text: &str) -> Parsed<List<String>> {
         if name != entry && !matches!(config.config_type, ConfigType::Int | ConfigType::Long) {
             return Err(format!("{name} is not an integer: remove its bounds"));
         }
-        allowed_config(entry).ok_or_else(|| format!("expected {name}=MIN..MAX, such as 50Mi..1Gi"))
+        allowed_config(entry)
+            .ok_or_else(|| format!("expected {name}=MIN..MAX, with integers such as 60000 or 1Gi"))
     })
 }
 

@@ -158,9 +158,11 @@ fn suggests_upgrade_of_old_controller() {
 fn unmeasured_usage_is_not_zero() {
     let mut tenant = TenantUsage { name: "shop".into(), ..TenantUsage::default() };
     tenant.merge("topics=0 max.topics=0 max.storedBytes=9 connections=4 max.connections=5");
-    let expected = "NAME  OF           SCOPE    USED  LIMIT  PERCENT  STATUS\n\
-                    shop  topics       cluster     0      0        -  reached\n\
-                    shop  storedBytes  cluster     -      9        -  -\n\
-                    shop  connections  broker      4      5       80  near\n";
+    tenant.merge("rejected.topics=7");
+    let expected = "\
+        NAME  OF           SCOPE    USED  LIMIT  PERCENT  STATUS   REJECTED-SECONDS-AGO\n\
+        shop  topics       cluster     0      0        -  reached                     7\n\
+        shop  storedBytes  cluster     -      9        -  -                           -\n\
+        shop  connections  broker      4      5       80  near                        -\n";
     assert_eq!(listing(usage::table(&[tenant])).render(Format::Table), expected);
 }

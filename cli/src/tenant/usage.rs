@@ -1,5 +1,7 @@
 //! Usage against limits, for `tenant usage`.
 
+use std::time::Duration;
+
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::usage::{Level, TenantUsage, Usage, is_per_broker};
 use serde_json::json;
@@ -10,6 +12,17 @@ use crate::output::Table;
 
 const COLUMNS: &[&str] =
     &["name", "of", "scope", "used", "limit", "percent", "status", "rejectedSecondsAgo"];
+
+/// A broker delays the new connections of a throttled user by 5 s, and its rates matter most.
+const BROKER_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// The usage of one or all tenants, and the brokers that did not respond.
+pub(crate) async fn fetch(
+    cluster: &Cluster,
+    name: Option<&str>,
+) -> Result<(Vec<TenantUsage>, Vec<i32>)> {
+    Ok(Box::pin(cluster.tenant_usage(name, BROKER_TIMEOUT)).await?)
+}
 
 pub(super) fn table(tenants: &[TenantUsage]) -> Table {
     let mut table = Table::new(COLUMNS);
@@ -31,17 +44,22 @@ pub(super) fn table(tenants: &[TenantUsage]) -> Table {
 }
 
 /// The usage that `new` will have. The brokers have measured only the prefixes of `old`, so the
-/// usage of other prefixes is estimated from the topics and their sizes on the leaders' volumes.
+/// usage of other prefixes is estimated. Sizes are those on the leaders' volumes.
 pub(super) async fn expected(
     cluster: &Cluster,
     old: Option<&Tenant>,
     new: &Tenant,
 ) -> Result<TenantUsage> {
     let measured = match old {
-        Some(old) => Box::pin(cluster.tenant_usage(Some(&old.name))).await?.pop(),
+        Some(old) => fetch(cluster, Some(&old.name)).await?.0.pop(),
         None => None,
     };
     let mut usage = measured.unwrap_or_default();
+    let counts_ids = [Limit::Groups, Limit::TransactionalIds].map(|it| new.limit(it).is_some());
+    if counts_ids.contains(&true) && old.is_none_or(|old| old.group_prefixes != new.group_prefixes)
+    {
+        usage.used.extend(count_ids(cluster, &new.group_prefixes).await?);
+    }
     if new.limits.is_empty() || old.is_some_and(|old| old.topic_prefixes == new.topic_prefixes) {
         return Ok(usage);
     }
@@ -57,6 +75,19 @@ pub(super) async fn expected(
         (Limit::StoredBytes, bytes.unsigned_abs()),
     ]);
     Ok(usage)
+}
+
+/// The groups and transactional ids with one of the prefixes.
+async fn count_ids(cluster: &Cluster, prefixes: &[String]) -> Result<[(Limit, u64); 2]> {
+    let matches = |id: &str| u64::from(prefixes.iter().any(|prefix| id.starts_with(prefix)));
+    let (mut groups, mut ids) = (0, 0);
+    for broker in cluster.metadata(Some(&[])).await?.brokers.values() {
+        let listed = cluster.list_groups(broker).await?;
+        groups += listed.iter().map(|it| matches(&it.group_id)).sum::<u64>();
+        let listed = cluster.list_transactions(broker).await?;
+        ids += listed.iter().map(|it| matches(&it.transactional_id)).sum::<u64>();
+    }
+    Ok([(Limit::Groups, groups), (Limit::TransactionalIds, ids)])
 }
 
 /// Describes the limits of `tenant` that its current usage has reached, or is near.

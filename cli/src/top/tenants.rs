@@ -18,11 +18,12 @@ use crate::feature;
 use crate::kubernetes::{KAFKA_TENANT, items};
 use crate::output::{Format, Report, Table};
 use crate::tenant::MANAGED_PREFIX;
+use crate::tenant::usage;
 use crate::watch::Watch;
 
 const COLUMNS: &[&str] = &["name", "tenant", "of", "used", "limit", "percent"];
 /// After this time, the statuses are shown without the brokers' usage.
-const BROKERS_TIMEOUT: Duration = Duration::from_secs(10);
+const BROKERS_TIMEOUT: Duration = Duration::from_secs(15);
 /// Field names of the resources in a status.
 const RESOURCES: [&str; 7] = [
     "topics",
@@ -63,7 +64,7 @@ pub(super) async fn run(
 
 async fn from_brokers(cluster: &Cluster, max: usize) -> Result<Report> {
     let mut table = Table::new(COLUMNS);
-    for tenant in Box::pin(cluster.tenant_usage(None)).await? {
+    for tenant in usage::fetch(cluster, None).await?.0 {
         push(&mut table, &tenant.name, None, &Usage::of(&tenant));
     }
     Ok(ranked(table, max))
@@ -110,7 +111,7 @@ fn cluster_name(tenant: &DynamicObject) -> Option<&str> {
 async fn live_usage(connection: &ConnectionArguments, name: &str) -> Result<Vec<TenantUsage>> {
     let query = Box::pin(async {
         let cluster = connection.kafka_cluster(name).await?;
-        Box::pin(cluster.tenant_usage(None)).await.map_err(Error::from)
+        usage::fetch(&cluster, None).await.map(|(tenants, _)| tenants)
     });
     timeout(BROKERS_TIMEOUT, query).await.map_err(|_| Error::Failed("timed out".to_owned()))?
 }

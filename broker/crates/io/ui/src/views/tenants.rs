@@ -1,5 +1,7 @@
 //! Tenants' usage against their limits. Brokers show a member only its own tenant.
 
+use std::time::Duration;
+
 use barnabas_client::cluster::Client;
 use barnabas_metadata::usage::{TenantUsage, Usage};
 use serde::Serialize;
@@ -7,6 +9,9 @@ use serde::Serialize;
 use super::listing::{DESCRIBE_CONFIGS, Listing};
 use crate::query::timed;
 use crate::source::SourceError;
+
+/// Short, so that a hung broker does not delay the results from the others.
+const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Serialize)]
 pub(crate) struct TenantRow {
@@ -25,8 +30,8 @@ struct UsageRow {
 }
 
 pub(crate) async fn list(client: &Client) -> Result<Listing<TenantRow>, SourceError> {
-    match timed(client.tenant_usage(None)).await {
-        Ok(tenants) => Ok(Listing::new(tenants.iter().map(row))),
+    match timed(client.tenant_usage(None, BROKER_TIMEOUT)).await {
+        Ok((tenants, _)) => Ok(Listing::new(tenants.iter().map(row))),
         Err(error) => Listing::failed(&error, DESCRIBE_CONFIGS),
     }
 }
