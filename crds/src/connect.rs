@@ -97,7 +97,8 @@ pub struct KafkaConnectSpec {
     /// The KafkaCluster that the workers connect to. Immutable.
     #[x_kube(
         validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it, or create another KafkaConnect"
+            "clusterRef cannot change: restore it. If this KafkaConnect was never Ready, delete it \
+             and apply it again"
         )
     )]
     pub cluster_ref: ClusterRef,

@@ -188,7 +188,8 @@ fn local_cluster_ref(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
                 "pattern": "^[a-z]([-a-z0-9]*[a-z0-9])?$",
                 "x-kubernetes-validations": [{
                     "rule": "self == oldSelf",
-                    "message": "clusterRef cannot change: restore it, or create another link",
+                    "message": "clusterRef cannot change: restore it. If this link was never \
+                                Ready, delete it and apply it again",
                 }],
             },
             "namespace": {

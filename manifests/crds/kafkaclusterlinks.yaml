@@ -73,7 +73,7 @@ spec:
                     pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                     type: string
                     x-kubernetes-validations:
-                    - message: 'clusterRef cannot change: restore it, or create another link'
+                    - message: 'clusterRef cannot change: restore it. If this link was never Ready, delete it and apply it again'
                       rule: self == oldSelf
                   namespace:
                     description: 'Not supported: create the link in the KafkaCluster''s namespace.'

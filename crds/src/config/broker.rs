@@ -71,8 +71,8 @@ pub const REJECTED: &[(&[&str], &str)] = &[
         "no longer exists: remove it, and see metadataVersion",
     ),
     (
-        &["cleanup.policy", "retention.", "segment."],
-        "is a topic config: set it in a KafkaTopic, or set the default with its log. prefix",
+        &["cleanup.policy", "max.message.bytes", "retention.", "segment."],
+        "is a topic config: set it in a KafkaTopic, or see the config reference for its default",
     ),
     (&["ssl.protocol"], "has no effect: use ssl.enabled.protocols"),
     (

@@ -204,7 +204,8 @@ impl Grant {
         let shared = || {
             granted.iter().min_by_key(|it| rank(it)).map(|prefix| format!("{prefix}{namespace}."))
         };
-        own.filter(|prefix| granted.contains(prefix)).min_by_key(rank).or_else(shared)
+        let own = own.filter(|prefix| granted.contains(prefix)).min_by_key(rank);
+        own.into_iter().chain(shared()).min_by_key(|prefix| prefix.starts_with('_'))
     }
 
     fn allows(&self, scope: PrefixScope, name: &str) -> bool {
@@ -350,6 +351,7 @@ pub(super) mod tests {
         assert_eq!(prefix(json!(["a-shared.", "x-{namespace}.", "{namespace}_"])), "shop_");
         assert_eq!(prefix(json!(["shared-"])), "shared-shop.");
         assert_eq!(prefix(json!(["_confluent-ksql-{namespace}.", "{namespace}."])), "shop.");
+        assert_eq!(prefix(json!(["_confluent-ksql-{namespace}.", "shared-"])), "shared-shop.");
     }
 
     #[test]

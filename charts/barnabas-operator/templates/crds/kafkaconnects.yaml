@@ -95,7 +95,7 @@ spec:
                 - name
                 type: object
                 x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it, or create another KafkaConnect'
+                - message: 'clusterRef cannot change: restore it. If this KafkaConnect was never Ready, delete it and apply it again'
                   rule: self == oldSelf
               config:
                 additionalProperties:
