@@ -106,7 +106,7 @@ impl Turn<'_, '_> {
             100 * stored / allowed,
             100 * goal / allowed,
         ));
-        ensure!(stored > 0 && stored < 2 * allowed, "the rate does not hold");
+        ensure!(stored > 0 && stored <= goal, "the rate does not hold");
         Ok(())
     }
 

@@ -8,11 +8,11 @@ spec:
     matchLabels: {kubernetes.io/metadata.name: shop}
   topicPrefixes: [shop.]
   limits:
-    topics: 20
     partitions: 100
-    storageBytes: 20Gi
-    producerByteRate: 10M
-    consumerByteRate: 20M
+    storedBytes: 20Gi
+    sharedProducerByteRate: 10M
+    sharedConsumerByteRate: 20M
+    sharedRequestPercentage: 200
   # The team may run Kafka Connect, with these plugin images and Secrets.
   connect:
     maxReplicas: 2
@@ -29,8 +29,8 @@ spec:
   topicPrefixes: [billing.]
   readOnlyTopicPrefixes: [shop.public.]
   limits:
-    topics: 10
     partitions: 30
-    storageBytes: 10Gi
-    producerByteRate: 5M
-    consumerByteRate: 10M
+    storedBytes: 10Gi
+    sharedProducerByteRate: 5M
+    sharedConsumerByteRate: 10M
+    sharedRequestPercentage: 100
