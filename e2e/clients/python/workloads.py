@@ -25,7 +25,7 @@ RECORD = os.urandom(1000)
 # Two full requests per producer. The default of 100,000 records would only cost memory.
 BACKLOG = 2000
 TIMEOUT_S = 60
-CONSUMER = {"group.id": "unused", "enable.auto.commit": False, "enable.partition.eof": True}
+CONSUMER = {"enable.auto.commit": False, "enable.partition.eof": True}
 
 Config = dict[str, Any]
 
@@ -57,7 +57,7 @@ def ship(config: Config, topic: str, count: int, rate: int, total: int = sys.max
 
 def replay(config: Config, topic: str) -> None:
     """Reads the topic from its start to its end, again and again."""
-    consumer = Consumer(config | CONSUMER)
+    consumer = Consumer(config | CONSUMER | {"group.id": topic})
     partitions = consumer.list_topics(topic, TIMEOUT_S).topics[topic].partitions
     while True:
         start = [TopicPartition(topic, number, OFFSET_BEGINNING) for number in partitions]
@@ -77,7 +77,7 @@ def replay(config: Config, topic: str) -> None:
 
 def poll(config: Config, topic: str) -> None:
     """Requests a partition's offsets without a pause, like a faulty lag monitor."""
-    consumer = Consumer(config | CONSUMER)
+    consumer = Consumer(config | CONSUMER | {"group.id": topic})
     while True:
         consumer.get_watermark_offsets(TopicPartition(topic, 0), TIMEOUT_S)
         consumer.poll(0)
