@@ -39,7 +39,9 @@ def ship(config: Config, topic: str, count: int, rate: int, total: int = sys.max
     def complete(error: KafkaError | None, _: Message) -> None:
         nonlocal acked
         if error is not None:
-            sys.exit(f"failed to produce: {error}")
+            # An exception cannot leave a callback.
+            print(f"failed to produce: {error}", flush=True)
+            os._exit(1)
         acked += 1
 
     while acked < total:
