@@ -103,10 +103,13 @@ impl<'a> Team<'a> {
             Workload::Shipper => workload(format!("ship {PRODUCERS} {PRODUCERS}"))?,
             Workload::Replay => workload("replay".to_owned())?,
             Workload::Streams => {
+                // Like a new pod, it has no state. Streams reports a killed one's state as corrupt.
+                let state = self.app.files.dir().join(format!("state-{}", self.orders));
+                fs::create_dir_all(&state)?;
                 let mut java = cluster.command_in_namespace("java");
                 java.args(["-XX:TieredStopAtLevel=1", "-Xmx512m"])
                     .arg("-Dorg.slf4j.simpleLogger.defaultLogLevel=error")
-                    .arg(format!("-Djava.io.tmpdir={}", self.app.files.dir().display()))
+                    .arg(format!("-Djava.io.tmpdir={}", state.display()))
                     .arg("-jar")
                     .arg(example::build(&streams_example::PROJECT)?);
                 Application::start(java.arg(self.app.files.path("client.properties")))?
