@@ -51,7 +51,13 @@ impl<K: Eq + Hash, V> RecentCache<K, V> {
     /// Whether `key` is cached. Does not count as a use.
     #[must_use]
     pub fn contains(&self, key: &K) -> bool {
-        self.newer.contains_key(key) || self.older.contains_key(key)
+        self.peek(key).is_some()
+    }
+
+    /// The cached value of `key`. Does not count as a use.
+    #[must_use]
+    pub fn peek(&self, key: &K) -> Option<&V> {
+        self.newer.get(key).or_else(|| self.older.get(key))
     }
 
     /// All cached values.

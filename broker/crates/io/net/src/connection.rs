@@ -368,7 +368,7 @@ impl Connection {
             if let Poll::Ready(result) = written {
                 result?;
             }
-            self.close_output(cx)?;
+            self.close_output(cx);
             let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred { .. }));
             if (is_due && self.may_start_deferred()) || (self.may_start() && self.input.has_frame())
             {
@@ -406,14 +406,14 @@ impl Connection {
         }
     }
 
-    fn close_output(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
-        if self.output == Output::Closing && self.outbox.is_empty() {
-            let closed = self.socket.poll(cx, |cx, stream| Pin::new(stream).poll_shutdown(cx))?;
-            if closed.is_ready() {
-                self.output = Output::Closed;
-            }
+    /// Ignores errors, because requests may have arrived before the client reset the connection.
+    fn close_output(&mut self, cx: &mut Context<'_>) {
+        if self.output == Output::Closing
+            && self.outbox.is_empty()
+            && self.socket.poll(cx, |cx, stream| Pin::new(stream).poll_shutdown(cx)).is_ready()
+        {
+            self.output = Output::Closed;
         }
-        Ok(())
     }
 
     /// Waits until there is memory for the rest of the request that is arriving.

@@ -15,6 +15,9 @@ const FREE_SHARE: u64 = 4;
 /// The smallest segment that is closed early, in bytes and as a fraction of its log.
 const ROLLED_BYTES_MIN: u64 = 1 << 20;
 const ROLLED_SHARE: u64 = 8;
+/// The smallest segment that is closed for an upload. Records with old timestamps would otherwise
+/// cause one after each append.
+const UPLOADED_BYTES_MIN: u64 = 64 << 10;
 
 impl Replica {
     /// Schedules the deletion of every record that retention does not keep.
@@ -98,8 +101,8 @@ pub(super) fn trim(replica: &Replica, now_ms: i64) -> Result<(), LogError> {
     let retained = |from| log.retained_from(from, now_ms).ok().filter(|start| *start > from);
     if log.config().local_retention.is_some() || log.has_remote() {
         // Tiered storage advances the start of such a log, and uploads only closed segments.
-        let active = log.segments().last().map_or(0, |segment| segment.base_offset);
-        if retained(active.max(log.start_offset())).is_some() {
+        let active = log.segments().pop().filter(|segment| segment.size >= UPLOADED_BYTES_MIN);
+        if active.and_then(|it| retained(it.base_offset.max(log.start_offset()))).is_some() {
             return replica.roll(now_ms);
         }
     } else if let Some(start) = retained(log.start_offset())

@@ -30,8 +30,8 @@ pub(super) struct TenantRates {
     /// New producer ids in Produce requests.
     used_ids: LimitedRate,
     admitted_ids: RecentCache<i64, ()>,
-    /// The users that have recently outrun their rate with acks=0.
-    outrunning: RecentCache<String, ()>,
+    /// For users that have outrun their rate with acks=0, the time by which that debt is repaid.
+    outrunning: RecentCache<String, i64>,
 }
 
 impl TenantRates {
@@ -77,7 +77,8 @@ impl TenantRates {
             self.requested_ids.charge_briefly(window, user, usage.producer_ids.into(), now_ms);
         let produced = self.produced.charge(window, user, usage.produced_bytes as f64, now_ms);
         if usage.is_unacknowledged && produced > PRODUCE_THROTTLE_MAX {
-            self.outrunning.get(user.to_owned(), now_ms, PRODUCER_TTL_MS);
+            *self.outrunning.get(user.to_owned(), now_ms, PRODUCER_TTL_MS) =
+                now_ms.saturating_add_unsigned(produced.as_millis() as u64);
         }
         let wait = busy.max(ids).max(produced.min(PRODUCE_THROTTLE_MAX));
         if usage.fetched_bytes == 0 { wait } else { wait.max(self.fetched.excess(user, now_ms)) }
@@ -93,7 +94,8 @@ impl TenantRates {
         let busy = self.busy.excess(user, now_ms).min(self.window.sample);
         let debt = self.produce_debt(user, now_ms);
         // Records that cannot be rejected can only be kept from being sent.
-        let is_held = debt > PRODUCE_THROTTLE_MAX && self.outrunning.contains(&user.to_owned());
+        let is_held = debt > PRODUCE_THROTTLE_MAX
+            && self.outrunning.peek(&user.to_owned()).is_some_and(|until_ms| now_ms < *until_ms);
         busy.max(debt).min(if is_held {
             UNACKNOWLEDGED_THROTTLE_MAX
         } else {
@@ -231,6 +233,8 @@ mod tests {
         assert_eq!(rates.charge("a", flood, 0), PRODUCE_THROTTLE_MAX);
         let waits = [0, 60_000, 70_000, 90_000].map(|ms| rates.inherited_throttle("a", ms));
         assert_eq!(waits, [35, 29, 5, 0].map(Duration::from_secs));
+        rates.charge("a", Usage { is_unacknowledged: false, ..flood }, 90_000);
+        assert_eq!(rates.inherited_throttle("a", 90_000), INHERITED_THROTTLE_MAX);
     }
 
     #[test]

@@ -27,8 +27,7 @@ pub(super) fn take_overridden<R>(
         if resource_type != ConfigResourceType::Topic.value() {
             return None;
         }
-        let edits = change(resource).edits.into_iter().filter(|it| it.1 == Some(AlterOp::Set));
-        violation(ctx, name, 0, edits.filter_map(|(name, _, value)| Some((name, value?))))
+        violation(ctx, name, None, &change(resource))
             .filter(|_| ctx.allows_unaudited(Operation::AlterConfigs, Resource::Topic(name)))
     })
 }
@@ -39,9 +38,11 @@ pub(crate) fn take_overridden_topics(
     topics: &mut Vec<CreatableTopic>,
 ) -> Vec<(CreatableTopic, ResourceError)> {
     take(topics, |topic| {
-        let configs = topic.configs.iter().filter_map(|it| Some((&*it.name, it.value.as_deref()?)));
+        let edits =
+            topic.configs.iter().map(|it| (&*it.name, Some(AlterOp::Set), it.value.as_deref()));
+        let change = ConfigChange { edits: edits.collect(), replaces_all: true };
         let resources = [Resource::Cluster, Resource::Topic(&topic.name)];
-        violation(ctx, &topic.name, topic.num_partitions.into(), configs)
+        violation(ctx, &topic.name, Some(topic.num_partitions.into()), &change)
             .filter(|_| resources.into_iter().any(|it| ctx.allows_unaudited(Operation::Create, it)))
     })
 }
@@ -56,21 +57,29 @@ fn take<R>(
     rejected.into_iter().zip(errors).collect()
 }
 
-/// `partitions` counts only if the topic is new.
-fn violation<'a>(
+/// `created` is the partition count of a topic that is to be created.
+fn violation(
     ctx: &RequestContext,
     topic: &str,
-    partitions: i64,
-    set: impl Iterator<Item = (&'a str, &'a str)>,
+    created: Option<i64>,
+    change: &ConfigChange<'_>,
 ) -> Option<ResourceError> {
     let cluster = &ctx.node().cluster;
     let image = cluster.image.load_full();
     let mut tenants = image.tenants.of_topic(topic).filter(|it| !it.policy.delegated).peekable();
     tenants.peek()?;
     let (live, before) = (cluster.config(&image), image.topic_shape(topic));
-    let mut configs = before.map(|it| it.configs.clone()).unwrap_or_default();
-    configs.extend(set.map(|(name, value)| (name.to_owned(), value.to_owned())));
-    let partitions = before.map_or(partitions, |it| it.partitions);
+    // The controller reports an existing or a missing topic.
+    let partitions = created.xor(before.map(|it| it.partitions))?;
+    let kept = before.filter(|_| !change.replaces_all);
+    let mut configs = kept.map(|it| it.configs.clone()).unwrap_or_default();
+    for &(name, op, value) in &change.edits {
+        // The controller checks the result of appending to a list.
+        match value.filter(|_| op == Some(AlterOp::Set)) {
+            Some(value) => configs.insert(name.to_owned(), value.to_owned()),
+            None => configs.remove(name),
+        };
+    }
     let (after, no_file) = (TopicShape { partitions, configs: &configs }, BTreeMap::new());
     let own = live.layers();
     let shared = Layers { default_broker: own.default_broker, ..Layers::of_file(&no_file) };

@@ -88,6 +88,9 @@ async fn broker_rejects_default_that_its_file_overrides() {
     let alter = requests::set_config(2, "shop.a", "retention.ms", week);
     let altered = broker.call(1, &alter).await.responses.remove(0);
     assert_eq!([created.error_code, altered.error_code], [ErrorCode::POLICY_VIOLATION; 2]);
+    let existing = requests::topic("shop.a", 1, 1, &[("retention.ms", week)]);
+    let created = broker.call(7, &requests::create_topics([existing])).await.topics.remove(0);
+    assert_ne!(created.error_code, ErrorCode::POLICY_VIOLATION, "left to the controller");
 }
 
 #[tokio::test]
