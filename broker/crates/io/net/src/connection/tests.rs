@@ -54,8 +54,9 @@ impl AsyncWrite for SlowStream {
         Pin::new(&mut self.0).poll_flush(cx)
     }
 
+    /// Also fails, as TLS does after a reset.
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.0).poll_shutdown(cx).map(|_| Err(io::ErrorKind::BrokenPipe.into()))
     }
 }
 
