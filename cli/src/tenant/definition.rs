@@ -53,8 +53,9 @@ pub(crate) struct Definition {
     /// `10Gi`.
     #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',', value_parser = limit)]
     limit: Vec<(Limit, u64)>,
-    /// Comma-separated configs that topics may set, or `none`. Replaces the current list. An integer
-    /// config can have bounds, such as `segment.bytes=50Mi..` or `retention.ms=..604800000`.
+    /// Comma-separated configs that topics may set, or `none`. Replaces the current list. An
+    /// integer config can have bounds, such as `segment.bytes=50Mi..` or
+    /// `retention.ms=..604800000`.
     #[arg(long, value_name = "NAMES", value_parser = configs)]
     allowed_configs: Option<List<String>>,
     /// Lowest replication factor.

@@ -1,5 +1,5 @@
-//! A tenant's topic may set any config to its default. The controller checks this, but does not know
-//! the defaults in the brokers' files. So brokers reject the values that their files override.
+//! A tenant's topic may set any config to its default. The controller checks this, but does not
+//! know the brokers' files. So brokers reject the defaults that their files override.
 
 use std::collections::BTreeMap;
 
