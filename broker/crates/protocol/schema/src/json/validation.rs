@@ -18,6 +18,10 @@ const STEPS_MIN: usize = 10_000;
 const STEPS_MAX: usize = 4_000_000;
 const STEPS_PER_RECORD_BYTE: usize = 64;
 const OBJECT_BYTES: usize = 320;
+/// The most memory that one byte of a record can need in the tree.
+const TREE_BYTES_PER_BYTE: usize = 2 + 64;
+/// Up to this size, the bound from the length alone is too small to matter.
+const UNSCANNED_BYTES_MAX: usize = 2 << 10;
 
 /// Fails if the work is out of proportion to the sizes of schema and record, or exceeds `budget`.
 /// Subtracts the work from `budget` in either case.
@@ -28,8 +32,11 @@ pub(super) fn validate(
     budget: &mut usize,
 ) -> Result<(), DataError> {
     check_decoded_size(payload)?;
-    let record: Value<'_> = serde_json::from_slice(payload)
-        .map_err(|error| DataError::new(format!("invalid JSON: {error}")))?;
+    // One check of the whole text is faster than one for each string.
+    let parsed = str::from_utf8(payload)
+        .map_or_else(|_| serde_json::from_slice(payload), serde_json::from_str);
+    let record: Value<'_> =
+        parsed.map_err(|error| DataError::new(format!("invalid JSON: {error}")))?;
     let limit = STEPS_MIN + 2 * rules.steps + STEPS_PER_RECORD_BYTE * payload.len();
     let limit = limit.min(STEPS_MAX).min(*budget);
     let (result, steps_left) = evaluate::evaluate(graph, rules, &record, limit);
@@ -39,6 +46,9 @@ pub(super) fn validate(
 
 /// Estimates the peak memory of parsing the record for validation.
 pub(super) fn tree_bytes(payload: &[u8]) -> usize {
+    if payload.len() <= UNSCANNED_BYTES_MAX {
+        return TREE_BYTES_PER_BYTE * payload.len();
+    }
     let bytes = || 2 * payload.len() + memory::weigh_punctuation(payload, [16, 32, 64, 64]);
     check_decoded_size(payload).map_or(0, |()| bytes())
 }

@@ -2,6 +2,8 @@
 
 use std::cmp::Ordering;
 
+use indexmap::IndexMap;
+
 use super::assertion::{Assertion, key};
 use super::explain::{Cause, Failure};
 use super::formats;
@@ -37,6 +39,14 @@ struct Evaluator<'a> {
     steps: usize,
     depth: usize,
     scratch: Scratch,
+}
+
+/// The keywords that apply to each member of an object.
+struct MemberKeywords<'a> {
+    names: Option<NodeId>,
+    declared: Option<&'a IndexMap<String, NodeId>>,
+    patterns: Option<&'a IndexMap<String, NodeId>>,
+    additional: Option<NodeId>,
 }
 
 impl<'a> Evaluator<'a> {
@@ -221,9 +231,15 @@ impl<'a> Evaluator<'a> {
 
     /// Checks scalars first, so that a wrong tag ends an alternative before it recurses.
     fn members(&mut self, node: &'a Node, members: &Members<'_>, marks: &mut Marks) -> Checked<'a> {
+        let keywords = MemberKeywords {
+            names: node.child("propertyNames"),
+            declared: node.map("properties"),
+            patterns: node.map("patternProperties"),
+            additional: node.child("additionalProperties"),
+        };
         for is_nested in [false, true] {
             for (index, (name, value)) in members.iter().enumerate() {
-                if is_nested == (value.child_count() > 0) && self.member(node, name, value)? {
+                if is_nested == (value.child_count() > 0) && self.member(&keywords, name, value)? {
                     mark(marks, index);
                 }
             }
@@ -232,21 +248,26 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Whether a subschema applies to the member's value.
-    fn member(&mut self, node: &'a Node, name: &str, value: &Value<'_>) -> Checked<'a, bool> {
+    fn member(
+        &mut self,
+        keywords: &MemberKeywords<'a>,
+        name: &str,
+        value: &Value<'_>,
+    ) -> Checked<'a, bool> {
         self.spend(name.len() / BYTES_PER_STEP)?;
-        if let Some(id) = node.child("propertyNames") {
+        if let Some(id) = keywords.names {
             ensure(
                 self.accepts(id, &Value::String(name.into()), &mut [])?,
                 "a property name violates propertyNames",
             )?;
         }
-        let declared = node.map("properties").and_then(|it| it.get_key_value(name));
+        let declared = keywords.declared.and_then(|it| it.get_key_value(name));
         let field = declared.map(|it| it.0.as_str());
         if let Some((_, id)) = declared {
             self.child(*id, value, field)?;
         }
         let mut is_matched = declared.is_some();
-        for (source, id) in node.members("patternProperties") {
+        for (source, &id) in keywords.patterns.into_iter().flatten() {
             let found = self.search(source, name)?;
             // An unsupported pattern might match, so the property does not count as additional.
             is_matched |= found != Some(false);
@@ -254,7 +275,7 @@ impl<'a> Evaluator<'a> {
                 self.child(id, value, field)?;
             }
         }
-        let Some(id) = node.child("additionalProperties").filter(|_| !is_matched) else {
+        let Some(id) = keywords.additional.filter(|_| !is_matched) else {
             return Ok(is_matched);
         };
         let is_open = self.graph[id].literal != Some(false);

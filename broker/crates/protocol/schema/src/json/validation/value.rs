@@ -2,6 +2,7 @@
 //! of `serde_json`'s.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -54,7 +55,7 @@ impl<'a> Value<'a> {
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
-        self.members().binary_search_by(|it| (*it.0).cmp(name)).is_ok()
+        self.members().binary_search_by(|it| compare(&it.0, name)).is_ok()
     }
 
     fn integer(exact: i128) -> Self {
@@ -66,6 +67,11 @@ impl<'a> Deserialize<'a> for Value<'a> {
     fn deserialize<D: Deserializer<'a>>(input: D) -> Result<Self, D::Error> {
         input.deserialize_any(Builder)
     }
+}
+
+/// Orders names like `str`. Most differ early, where a call to `memcmp` would cost more.
+fn compare(a: &str, b: &str) -> Ordering {
+    a.bytes().cmp(b.bytes())
 }
 
 struct Builder;
@@ -116,9 +122,14 @@ impl<'a> Visitor<'a> for Builder {
         while let Some((Value::String(name), value)) = input.next_entry()? {
             members.push((name, value));
         }
-        members.reverse();
-        members.sort_by(|a, b| a.0.cmp(&b.0));
-        members.dedup_by(|a, b| a.0 == b.0);
+        members.sort_by(|a, b| compare(&a.0, &b.0));
+        members.dedup_by(|later, kept| {
+            let is_repeated = compare(&later.0, &kept.0).is_eq();
+            if is_repeated {
+                std::mem::swap(later, kept);
+            }
+            is_repeated
+        });
         Ok(Value::Object(members.into()))
     }
 }
