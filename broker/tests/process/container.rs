@@ -1,4 +1,4 @@
-//! The `container` command, configured by environment variables.
+//! The `container` command, and configuration by environment variables.
 
 use std::process::Command;
 
@@ -92,4 +92,16 @@ fn error_names_the_invalid_variable() {
         container(&[("KAFKA_NUM_PARTITIONS", "many")]).output().expect("broker should start");
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(message.contains("KAFKA_NUM_PARTITIONS: Invalid value many"), "{message}");
+}
+
+#[test]
+#[cfg(feature = "jemalloc")]
+fn allocator_arenas_follow_the_workers() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let config = crate::properties(dir.path(), "");
+    let mut run = broker(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+    let mut node = Process::serving(run.env("TOKIO_WORKER_THREADS", "16"));
+    let variables = std::fs::read_to_string(format!("/proc/{}/environ", node.child.id()));
+    assert!(variables.expect("broker should run").contains("_RJEM_MALLOC_CONF=narenas:8\0"));
+    assert_eq!(node.terminate(), Some(0));
 }
