@@ -16,6 +16,8 @@ use crate::text::printable_json;
 
 /// Placeholder for unknown bootstrap addresses.
 const BROKERS: &str = "HOST:PORT";
+/// Java clients wait this long for a broker that has fallen silent; 30 s by default.
+const JAVA_TIMEOUT: (&str, &str) = ("request.timeout.ms", "10000");
 /// Inline PEM config, its file-based equivalent, and the file name in a KafkaUser Secret.
 /// librdkafka properties files cannot hold multi-line values.
 const FILES: [(&str, &str, &str); 3] = [
@@ -44,11 +46,13 @@ pub(crate) enum Client {
 
 /// Renders `configs` in the format of `client`.
 pub(crate) fn settings(client: Client, configs: &Properties) -> Result<String> {
+    let timeout = configs.get(JAVA_TIMEOUT.0).is_none().then_some(JAVA_TIMEOUT);
+    let for_java = configs.iter().chain(timeout);
     match client {
         Client::Java => {
-            Ok(configs.iter().map(|(name, value)| format!("{name}={}\n", java(value))).collect())
+            Ok(for_java.map(|(name, value)| format!("{name}={}\n", java(value))).collect())
         }
-        Client::Spring => configs.iter().map(spring).collect(),
+        Client::Spring => for_java.map(spring).collect(),
         Client::Librdkafka => Ok(librdkafka(&ClientSettings::from_properties(configs)?)),
         Client::Kafkajs if configs.uses_identity_provider() => Err(no_token("KafkaJS")),
         Client::FranzGo if configs.uses_identity_provider() => Err(no_token("franz-go")),
@@ -354,6 +358,9 @@ mod tests {
         let spring = settings(Client::Spring, &configs()).unwrap();
         assert!(spring.starts_with("spring.kafka.bootstrap-servers=a:1,b:2\n"), "{spring}");
         assert!(spring.contains("\nspring.kafka.properties.security.protocol=SASL_SSL\n"));
+        assert_eq!(read.get("request.timeout.ms"), Some("10000"));
+        let own = configs().with("request.timeout.ms", "5".to_owned());
+        assert!(!settings(Client::Java, &own).unwrap().contains("10000"));
     }
 
     #[test]
