@@ -65,6 +65,12 @@ impl FileRange {
         }
     }
 
+    /// Whether the range holds no file.
+    #[must_use]
+    pub fn is_in_memory(&self) -> bool {
+        matches!(self.source, Source::Memory(_))
+    }
+
     /// First byte in the file.
     #[must_use]
     pub fn position(&self) -> u64 {

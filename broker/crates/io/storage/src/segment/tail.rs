@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::fmt::{self, Debug, Formatter};
 use std::io::IoSlice;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
 use barnabas_disk::Volume;
@@ -12,15 +13,33 @@ use bytes::Bytes;
 
 /// Capacity of one cache. Copying more costs as much as the system call that it saves.
 pub(super) const TAIL_BYTES: usize = 16 << 10;
-/// Memory of all caches of a volume. Further segments are read from their files.
+/// Capacity of all caches of a volume. Further segments are read from their files.
 const VOLUME_BYTES: usize = 8 << 20;
+/// Memory of one cache, with the bytes that only unsent responses still hold.
+const LIVE_BYTES_MAX: usize = 4 * TAIL_BYTES;
+/// The cache keeps at most this many writes, however small.
+const WRITES_MAX: usize = 128;
 
 /// The most recently appended bytes of a file. Must be dropped when the file is truncated.
 pub(super) struct TailCache {
-    bytes: VecDeque<u8>,
+    /// Adjacent writes, oldest first. Readers share them.
+    writes: VecDeque<Bytes>,
+    /// The size of `writes`.
+    len: usize,
     /// File position after the last byte.
     end: u64,
+    share: Arc<Share>,
+}
+
+/// A cache's part of the volume's budget, which lasts as long as any of its buffers.
+struct Share {
+    live_bytes: AtomicUsize,
     volume: Arc<Volume>,
+}
+
+struct Buffer {
+    bytes: Vec<u8>,
+    share: Arc<Share>,
 }
 
 impl TailCache {
@@ -28,35 +47,73 @@ impl TailCache {
     pub(super) fn new(volume: &Arc<Volume>) -> Option<Self> {
         let reserve = |used| Some(used + TAIL_BYTES).filter(|used| *used <= VOLUME_BYTES);
         volume.cached_bytes().fetch_update(Relaxed, Relaxed, reserve).ok()?;
-        Some(Self { bytes: VecDeque::new(), end: 0, volume: Arc::clone(volume) })
+        let share = Arc::new(Share { live_bytes: AtomicUsize::new(0), volume: Arc::clone(volume) });
+        Some(Self { writes: VecDeque::new(), len: 0, end: 0, share })
     }
 
-    /// Copies a write at `position` and evicts the oldest bytes. Skips a write that does not fit.
+    /// Copies a write at `position` and evicts the oldest ones. Skips a write that does not fit.
     pub(super) fn record(&mut self, slices: &[IoSlice<'_>], position: u64) {
         let len: usize = slices.iter().map(|slice| slice.len()).sum();
         let Some(room) = TAIL_BYTES.checked_sub(len) else { return };
-        let kept = if position == self.end { room.min(self.bytes.len()) } else { 0 };
-        self.bytes.drain(..self.bytes.len() - kept);
-        self.bytes.reserve_exact(TAIL_BYTES - kept);
-        for slice in slices {
-            self.bytes.extend(slice.iter());
+        let kept = if position == self.end { room } else { 0 };
+        while (self.len > kept || self.writes.len() == WRITES_MAX)
+            && let Some(oldest) = self.writes.pop_front()
+        {
+            self.len -= oldest.len();
         }
-        self.end = position + len as u64;
+        if let Some(bytes) = self.join(len, slices.iter().map(|slice| &**slice)) {
+            self.writes.push_back(bytes);
+            (self.len, self.end) = (self.len + len, position + len as u64);
+        }
     }
 
-    /// The bytes of a file range, if all of them are cached.
+    /// The bytes of a file range, if all of them are cached. Copies only a range of several writes.
     pub(super) fn read(&self, position: u64, len: usize) -> Option<Bytes> {
         let available = usize::try_from(self.end.checked_sub(position)?).ok()?;
-        let start = self.bytes.len().checked_sub(available).filter(|_| len <= available)?;
-        let (front, back) = self.bytes.as_slices();
-        let (end, split) = (start + len, front.len());
-        let front = &front[start.min(split)..end.min(split)];
-        let back = &back[start.saturating_sub(split)..end.saturating_sub(split)];
-        Some([front, back].concat().into())
+        if len > available {
+            return None;
+        }
+        let mut covered = 0;
+        let first = self.writes.iter().rposition(|write| {
+            covered += write.len();
+            covered >= available
+        })?;
+        let (mut skip, mut left) = (covered - available, len);
+        if skip + len <= self.writes[first].len() {
+            return Some(self.writes[first].slice(skip..skip + len));
+        }
+        let pieces = self.writes.range(first..).map(|write| {
+            let rest = &write[std::mem::take(&mut skip)..];
+            let piece = &rest[..left.min(rest.len())];
+            left -= piece.len();
+            piece
+        });
+        self.join(len, pieces)
+    }
+
+    /// `None` while slow readers hold too much.
+    fn join<'a>(&self, len: usize, pieces: impl Iterator<Item = &'a [u8]>) -> Option<Bytes> {
+        let reserve = |live| Some(live + len).filter(|live| *live <= LIVE_BYTES_MAX);
+        self.share.live_bytes.fetch_update(Relaxed, Relaxed, reserve).ok()?;
+        let mut bytes = Vec::with_capacity(len);
+        pieces.for_each(|piece| bytes.extend_from_slice(piece));
+        Some(Bytes::from_owner(Buffer { bytes, share: Arc::clone(&self.share) }))
     }
 }
 
-impl Drop for TailCache {
+impl AsRef<[u8]> for Buffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl Drop for Buffer {
+    fn drop(&mut self) {
+        self.share.live_bytes.fetch_sub(self.bytes.len(), Relaxed);
+    }
+}
+
+impl Drop for Share {
     fn drop(&mut self) {
         self.volume.cached_bytes().fetch_sub(TAIL_BYTES, Relaxed);
     }
@@ -74,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn matches_file_across_wraparound_and_skipped_writes() {
+    fn matches_file_across_evictions_and_skipped_writes() {
         let mut cache = TailCache::new(&Arc::default()).unwrap();
         let mut file = Vec::new();
         for len in [70, 5_000, 9_000, 4_000, 7_001, TAIL_BYTES + 1, 300, TAIL_BYTES, 61, 8_000] {
@@ -84,12 +141,30 @@ mod tests {
             cache.record(&[IoSlice::new(head), IoSlice::new(rest)], start as u64);
             assert_eq!(cache.read(start as u64, len).is_some(), len <= TAIL_BYTES);
             assert_eq!(cache.read(start as u64, len + 1), None);
-            assert!(cache.bytes.capacity() <= TAIL_BYTES);
+            assert!(cache.share.live_bytes.load(Relaxed) <= TAIL_BYTES);
             for at in (0..file.len()).step_by(97) {
                 let read = cache.read(at as u64, 200);
                 assert!(read.is_none_or(|read| read == file[at..at + 200]), "at {at}");
             }
         }
+    }
+
+    #[test]
+    fn readers_share_a_write_and_cannot_hold_more_than_the_limit() {
+        let volume = Arc::default();
+        let mut cache = TailCache::new(&volume).unwrap();
+        let append = |index: u64| {
+            cache.record(&[IoSlice::new(&[7; 4096])], index * 4096);
+            let [first, second] = [(); 2].map(|()| cache.read(index * 4096, 4096));
+            assert_eq!(first.as_ref().map(|it| it.as_ptr()), second.map(|it| it.as_ptr()));
+            first
+        };
+        let held: Vec<_> = (0..100).filter_map(append).collect();
+        assert_eq!(held.len() * 4096, LIVE_BYTES_MAX);
+        drop(cache);
+        assert_eq!(volume.cached_bytes().load(Relaxed), TAIL_BYTES);
+        drop(held);
+        assert_eq!(volume.cached_bytes().load(Relaxed), 0);
     }
 
     #[test]
