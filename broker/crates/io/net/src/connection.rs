@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_runtime::backpressure;
@@ -13,7 +13,7 @@ use barnabas_runtime::network::Stream;
 use barnabas_wire::{FrameBuffer, FrameError};
 use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
-use tokio::time::{Instant, Sleep, sleep, sleep_until};
+use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 
 use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
@@ -31,6 +31,14 @@ use crate::{
 const ORPHANS_MAX: Duration = Duration::from_secs(60);
 /// How long a connection starts pipelined requests before it lets other tasks run.
 const TIME_SLICE: Duration = Duration::from_millis(2);
+/// The first interval of [`Connection::try_overtake`].
+const RECHECK_MIN: Duration = Duration::from_millis(1);
+/// A request of which this much arrives this soon is on a fast link. Its rest may not fit into the
+/// socket buffer.
+const FAST_BYTES: usize = 48 << 10;
+const FAST_TIME: Duration = Duration::from_millis(10);
+/// How long a recalled client has to read its last responses.
+const LINGER_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, thiserror::Error)]
 enum CloseReason {
@@ -44,6 +52,8 @@ enum CloseReason {
     Slow,
     #[error("the broker is shutting down")]
     Stopped,
+    #[error("the client has to refresh its metadata")]
+    Recalled,
     #[error("a request that expects no response failed")]
     FatalRequest,
     #[error(
@@ -80,13 +90,25 @@ pub async fn serve(
             biased;
             end = connection.run(&busy) => end,
             () = stopped(&mut stop) => {
-                connection.draining = true;
+                connection.draining = Some(Drain::Stop);
                 connection.run(&busy).await
             }
         },
     };
+    if matches!(end, CloseReason::Recalled) {
+        tokio::select! {
+            biased;
+            () = stopped(&mut stop) => {}
+            // The client may be gone already.
+            _ = Box::pin(timeout(LINGER_MAX, connection.socket.linger())) => {}
+        }
+    }
     match end {
-        CloseReason::Closed | CloseReason::Idle | CloseReason::Stopped | CloseReason::Io(_) => {
+        CloseReason::Closed
+        | CloseReason::Idle
+        | CloseReason::Stopped
+        | CloseReason::Recalled
+        | CloseReason::Io(_) => {
             tracing::debug!(%peer, reason = %end, "connection closed");
         }
         CloseReason::Stalled
@@ -159,6 +181,8 @@ struct Connection {
     armed: Instant,
     /// Reading is suspended until this time because of a quota violation.
     muted_until: Option<Instant>,
+    /// When to repeat [`Connection::try_overtake`].
+    recheck: Option<Instant>,
     /// A request waits for a disk or for CPU time, so no further request is read or started.
     is_paused: bool,
     /// Memory of the request that paused the connection.
@@ -168,10 +192,18 @@ struct Connection {
     /// The time slice is used up, so no request starts until the task has yielded.
     must_yield: bool,
     end_of_input: bool,
-    draining: bool,
+    draining: Option<Drain>,
     /// A request that expects no response has failed, so later requests get no response.
     is_closing: bool,
     output: Output,
+}
+
+/// Why a connection starts no more requests, and closes after the last response.
+#[derive(Clone, Copy)]
+enum Drain {
+    Stop,
+    /// See [`Session::poll_recalled`].
+    Recall,
 }
 
 /// The sending half of a connection. See [`Session::half_closes`].
@@ -269,12 +301,13 @@ impl Connection {
             active,
             armed,
             muted_until: None,
+            recheck: None,
             is_paused: false,
             paused_grant: None,
             last_order: RequestOrder::Concurrent,
             must_yield: false,
             end_of_input: false,
-            draining: false,
+            draining: None,
             is_closing: false,
             output: Output::Open,
         }
@@ -338,6 +371,9 @@ impl Connection {
 
     /// Returns `None` at the end of a time slice.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<CloseReason>> {
+        if self.draining.is_none() && self.session.poll_recalled(cx).is_ready() {
+            self.draining = Some(Drain::Recall);
+        }
         match self.advance(cx) {
             Err(end) => Poll::Ready(Some(end)),
             Ok(()) if self.must_yield => Poll::Ready(None),
@@ -355,9 +391,9 @@ impl Connection {
             self.active = Instant::now();
         }
         let slice = if self.share.is_some() { TENANT_SLICE } else { TIME_SLICE };
-        let slice_end = Instant::now() + slice;
+        let mut slice_end = None;
         loop {
-            self.start_requests(cx, slice_end)?;
+            self.start_requests(cx, slice, &mut slice_end)?;
             self.collect_responses(cx)?;
             let before = self.outbox.sent();
             let written = self.socket.poll(cx, |cx, stream| self.outbox.poll_write(cx, stream));
@@ -379,7 +415,11 @@ impl Connection {
                 return Err(CloseReason::FatalRequest);
             }
             if self.finished() {
-                return Err(if self.draining { CloseReason::Stopped } else { CloseReason::Closed });
+                return Err(match self.draining {
+                    Some(Drain::Stop) => CloseReason::Stopped,
+                    Some(Drain::Recall) => CloseReason::Recalled,
+                    None => CloseReason::Closed,
+                });
             }
             if !self.may_read() {
                 self.grant.cancel_wait();
@@ -424,12 +464,32 @@ impl Connection {
         if let Some(memory) = self.node_memory.take_if(|_| will_reserve && self.session.is_node()) {
             self.grant = MemoryGrant::new(memory);
         }
-        ready!(self.grant.poll_take(cx, size, || self.session.principal()));
+        if self.grant.poll_take(cx, size, || self.session.principal()).is_pending() {
+            self.try_overtake(size);
+            if self.grant.is_waiting() {
+                return Poll::Pending;
+            }
+        }
         if waited {
             // Restart the stall timer: the delay was not caused by the peer.
             self.active = Instant::now();
         }
         Poll::Ready(())
+    }
+
+    /// Lets a request that has arrived in the socket buffer overtake slow uploads. More input does
+    /// not wake a connection that is not reading, so this is repeated at doubling intervals.
+    fn try_overtake(&mut self, size: usize) {
+        if !self.grant.may_overtake(size) {
+            return;
+        }
+        let arrived = self.input.buffered() + self.socket.readable_bytes();
+        if arrived > size || (arrived >= FAST_BYTES && self.active.elapsed() <= FAST_TIME) {
+            self.grant.take_arrived(size, arrived > size);
+        }
+        if self.grant.is_waiting() && self.recheck.is_none() {
+            self.recheck = Some(Instant::now() + self.active.elapsed().max(RECHECK_MIN));
+        }
     }
 
     /// Reads the available bytes. `Ready(0)` means EOF.
@@ -478,10 +538,12 @@ impl Connection {
     fn start_requests(
         &mut self,
         cx: &mut Context<'_>,
-        slice_end: Instant,
+        slice: Duration,
+        slice_end: &mut Option<Instant>,
     ) -> Result<(), CloseReason> {
         while self.may_start() {
             let Some(frame) = self.input.next_frame()? else { break };
+            let slice_end = *slice_end.get_or_insert_with(|| Instant::now() + slice);
             let grant = self.grant.split_off();
             self.progress = None;
             if frame.len() > UNRESERVED_MAX {
@@ -584,7 +646,7 @@ impl Connection {
     }
 
     fn is_open(&self) -> bool {
-        !self.draining && !self.is_closing && !self.is_paused && self.muted_until.is_none()
+        self.draining.is_none() && !self.is_closing && !self.is_paused && self.muted_until.is_none()
     }
 
     fn may_start(&self) -> bool {
@@ -606,13 +668,13 @@ impl Connection {
         !self.end_of_input && self.may_start()
     }
 
-    /// Whether the connection can close: either the broker is draining and all responses are sent,
+    /// Whether the connection can close: either it is draining and all responses are sent,
     /// or the client has disconnected and all its non-deferred requests have started. As in Kafka,
     /// a half-close is treated as a disconnect.
     fn finished(&self) -> bool {
         let completed = self.requests.is_empty() && self.outbox.is_empty();
         let hung_up = self.end_of_input && !self.input.has_frame();
-        (self.draining && completed) || (hung_up && self.outbox.is_empty())
+        (self.draining.is_some() && completed) || (hung_up && self.outbox.is_empty())
     }
 
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
@@ -626,6 +688,9 @@ impl Connection {
                 self.muted_until = None;
                 // The peer was neither idle nor stalled: its requests had to wait in the buffer.
                 self.active = now;
+                cx.waker().wake_by_ref();
+            }
+            if self.recheck.take_if(|at| *at <= now).is_some() {
                 cx.waker().wake_by_ref();
             }
             let limits = &self.limits;
@@ -665,7 +730,7 @@ impl Connection {
 
     fn next_check(&self) -> Instant {
         let due = self.active + self.check_interval();
-        self.muted_until.map_or(due, |until| until.min(due))
+        [self.muted_until, self.recheck].into_iter().flatten().fold(due, Instant::min)
     }
 
     /// Inactivity period after which the timeouts are checked.

@@ -16,6 +16,8 @@ use crate::{
 
 /// Dropped connections that are logged per address and window.
 const WARNINGS_MAX: u32 = 5;
+/// The part of the memory limit that requests get by default.
+const REQUEST_MEMORY_DIVISOR: usize = 8;
 
 /// A node's connection limits and their current usage.
 #[derive(Debug)]
@@ -47,13 +49,26 @@ impl Connections {
     #[must_use]
     pub fn new(limits: Limits, admitted: ConnectionLimits) -> Self {
         let admission = Arc::new(Admission::new(admitted));
+        let memory_limit = machine::memory_bytes();
+        let available = memory_limit.filter(|_| limits.scales_queued_bytes);
+        let share = available.unwrap_or(0) / REQUEST_MEMORY_DIVISOR;
+        if let Some(memory_limit) = memory_limit
+            && !limits.scales_queued_bytes
+            && limits.max_queued_bytes > Some(memory_limit)
+        {
+            tracing::warn!(
+                memory_limit,
+                "queued.max.request.bytes exceeds the memory limit; unset it"
+            );
+        }
+        let queued_bytes = limits.max_queued_bytes.map(|bytes| bytes.max(share));
         Self {
             limits,
             tenants: TenantShares::new(Arc::clone(&admission), machine::cores()),
             admission,
             rate_limiter: ConnectionRateLimiter::new(limits.rate_window),
-            client_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
-            internal_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
+            client_memory: Arc::new(RequestMemory::new(queued_bytes)),
+            internal_memory: Arc::new(RequestMemory::new(queued_bytes)),
             unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),
             sockets: Arc::default(),
             client_handshakes: HandshakeBudget::default(),

@@ -127,6 +127,10 @@ impl Stream for PeekedStream {
     ) -> Poll<io::Result<usize>> {
         self.stream.poll_write_more(cx, slices)
     }
+
+    fn readable_bytes(&mut self) -> usize {
+        self.stream.readable_bytes()
+    }
 }
 
 #[cfg(test)]

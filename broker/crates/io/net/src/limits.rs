@@ -17,6 +17,8 @@ pub struct Limits {
     /// `queued.max.request.bytes`: memory for partial requests of all clients; `None` is unlimited.
     /// Inter-node connections have a separate pool of the same size.
     pub max_queued_bytes: Option<usize>,
+    /// Whether `max_queued_bytes` is only a minimum, and grows with the memory limit.
+    pub scales_queued_bytes: bool,
     /// `max.connections` of the broker.
     pub max_connections: usize,
     /// `max.connections.per.ip`.
@@ -40,6 +42,7 @@ impl Default for Limits {
         Self {
             max_frame_bytes: 100 << 20,
             max_queued_bytes: Some(100 << 20),
+            scales_queued_bytes: false,
             max_connections: i32::MAX as usize,
             max_connections_per_ip: i32::MAX as usize,
             rate_window: Window { samples: 11, sample: Duration::from_secs(1) },

@@ -25,16 +25,23 @@ const ORDINARY_MAX: usize = 2 << 20;
 const SPARE_DIVISOR: usize = 8;
 /// The part of the ordinary pool that is reserved without a lock while no request waits.
 const FAST_DIVISOR: usize = 4;
+/// The part of the budget for ordinary requests that have already arrived in the socket buffer.
+const ARRIVED_DIVISOR: usize = 16;
+/// Ordinary requests get a quarter of a budget up to this size, and three quarters of the rest.
+const BASE_BYTES: usize = 100 << 20;
 
 /// Memory budget shared by the partial requests of many connections.
 #[derive(Debug)]
 pub struct RequestMemory {
-    /// With `fast_max`, a quarter of the budget. Admits at least one ordinary request.
+    /// With `fast_max`, the share of ordinary requests. Admits at least one ordinary request.
     ordinary: FairSemaphore,
     fast_max: usize,
     fast_used: Arc<AtomicUsize>,
     /// Requests in the queue of `ordinary`, which must not be overtaken.
     waiting: Arc<AtomicUsize>,
+    /// For requests that need no more from their client, and so do not queue behind slow uploads.
+    arrived_max: usize,
+    arrived_used: Arc<AtomicUsize>,
     large: FairSemaphore,
     /// Largest request that needs no reservation.
     unreserved_max: usize,
@@ -46,14 +53,17 @@ impl RequestMemory {
     #[must_use]
     pub fn new(max: Option<usize>) -> Self {
         let total = max.unwrap_or(usize::MAX);
-        let ordinary = total / 4;
+        let ordinary = total / 4 + total.saturating_sub(BASE_BYTES) / 2;
+        let arrived_max = total / ARRIVED_DIVISOR;
         let fast_max = (ordinary / FAST_DIVISOR).min(ordinary.saturating_sub(ORDINARY_MAX));
         Self {
             ordinary: FairSemaphore::new((ordinary - fast_max).max(1), ordinary / SPARE_DIVISOR),
             fast_max,
             fast_used: Arc::default(),
             waiting: Arc::default(),
-            large: FairSemaphore::new((total - ordinary).max(1), 0),
+            arrived_max,
+            arrived_used: Arc::default(),
+            large: FairSemaphore::new((total - ordinary - arrived_max).max(1), 0),
             unreserved_max: UNRESERVED_MAX,
             is_bounded: max.is_some(),
         }
@@ -69,7 +79,10 @@ impl RequestMemory {
     /// Reserved bytes.
     #[must_use]
     pub fn used(&self) -> usize {
-        self.fast_used.load(Ordering::Relaxed) + self.ordinary.used() + self.large.used()
+        self.fast_used.load(Ordering::Relaxed)
+            + self.arrived_used.load(Ordering::Relaxed)
+            + self.ordinary.used()
+            + self.large.used()
     }
 
     pub(super) fn is_bounded(&self) -> bool {
@@ -80,13 +93,17 @@ impl RequestMemory {
         if size > ORDINARY_MAX || self.waiting.load(Ordering::Relaxed) > 0 {
             return None;
         }
-        let taken = Counted::new(Arc::clone(&self.fast_used), size);
-        (self.fast_used.load(Ordering::Relaxed) <= self.fast_max).then_some(taken)
+        take(&self.fast_used, size, self.fast_max)
     }
 
     fn pool(&self, size: usize) -> &FairSemaphore {
         if size <= ORDINARY_MAX { &self.ordinary } else { &self.large }
     }
+}
+
+fn take(used: &Arc<AtomicUsize>, size: usize, max: usize) -> Option<Counted<Arc<AtomicUsize>>> {
+    let taken = Counted::new(Arc::clone(used), size);
+    (used.load(Ordering::Relaxed) <= max).then_some(taken)
 }
 
 type Acquire = Pin<Box<dyn Future<Output = FairPermit> + Send>>;
@@ -105,7 +122,7 @@ enum Reservation {
         _permit: FairPermit,
         size: usize,
     },
-    /// Held, from the part that needs no lock.
+    /// Held, from a part that needs no lock.
     Fast(Counted<Arc<AtomicUsize>>),
 }
 
@@ -145,6 +162,20 @@ impl MemoryGrant {
             self.state = Reservation::Held { _permit: permit, size };
         }
         Poll::Ready(())
+    }
+
+    /// Whether [`Self::take_arrived`] applies to a waiting request of `size` bytes.
+    pub(super) fn may_overtake(&self, size: usize) -> bool {
+        size <= ORDINARY_MAX.min(self.memory.arrived_max)
+    }
+
+    /// Ends the wait of a request whose rest is in the socket buffer, if there is room for those.
+    /// One that is only arriving fast may use half of that room.
+    pub(super) fn take_arrived(&mut self, size: usize, is_complete: bool) {
+        let max = self.memory.arrived_max / if is_complete { 1 } else { 2 };
+        if let Some(taken) = take(&self.memory.arrived_used, size, max) {
+            self.state = Reservation::Fast(taken);
+        }
     }
 
     /// Releases the reservation once the request has arrived.
@@ -203,7 +234,7 @@ mod tests {
         let (mut first, mut second, mut third) = (grant(), grant(), grant());
         assert!(take(&mut first, 50 * MIB));
         assert_eq!(first.contended_size(), None);
-        assert!(!take(&mut second, 100 * MIB), "25 MiB are left");
+        assert!(!take(&mut second, 100 * MIB), "less than 25 MiB are left");
         assert!(!take(&mut third, 3 * MIB), "queued behind the second request");
         assert_eq!(first.contended_size(), Some(50 * MIB));
         for size in [UNRESERVED_MAX, MIB] {
@@ -217,6 +248,28 @@ mod tests {
         assert_eq!(memory.used(), 3 * MIB);
         drop(third);
         assert_eq!(memory.used(), 0);
+    }
+
+    #[test]
+    fn larger_budget_mostly_serves_ordinary_requests() {
+        let memory = Arc::new(RequestMemory::new(Some(500 * MIB)));
+        let mut grants: Vec<_> = (0..500).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();
+        assert_eq!(grants.iter_mut().filter_map(|it| take(it, MIB).then_some(())).count(), 324);
+    }
+
+    #[test]
+    fn arrived_requests_overtake_within_their_own_limit() {
+        let memory = Arc::new(RequestMemory::new(Some(100 * MIB)));
+        let mut grants: Vec<_> = (0..100).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();
+        for (is_complete, overtaking) in [(false, 3), (true, 6)] {
+            for grant in &mut grants {
+                if !take(grant, MIB) {
+                    grant.take_arrived(MIB, is_complete);
+                }
+            }
+            assert_eq!(memory.used(), (24 + overtaking) * MIB);
+        }
+        assert!(!grants[99].may_overtake(3 * MIB));
     }
 
     #[test]

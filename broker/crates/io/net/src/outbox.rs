@@ -15,8 +15,8 @@ use crate::paged_file::PagedFile;
 /// Per-item overhead: the queue slot and the encoder's spare capacity. Keeps the accounting
 /// accurate for many tiny responses.
 const ITEM_OVERHEAD: usize = 512;
-/// Pieces given to one vectored write.
-const MAX_SLICES: usize = 32;
+/// Pieces given to one vectored write (`IOV_MAX`).
+const MAX_SLICES: usize = 1024;
 /// Bytes read at a time from a file that cannot be sent directly.
 const COPY_CHUNK: usize = 64 << 10;
 
@@ -152,14 +152,19 @@ impl Outbox {
         cx: &mut Context<'_>,
         stream: &mut S,
     ) -> Poll<io::Result<()>> {
-        let mut slices = [IoSlice::new(&[]); MAX_SLICES];
-        let mut count = 0;
-        for item in self.items.iter().take(MAX_SLICES) {
-            let Item::Bytes(bytes) = item else { break };
-            slices[count] = IoSlice::new(bytes);
-            count += 1;
-        }
-        let slices = &slices[..count];
+        let mut pieces = self.items.iter().take(MAX_SLICES).map_while(|item| match item {
+            Item::Bytes(bytes) => Some(IoSlice::new(bytes)),
+            Item::File(_) => None,
+        });
+        let (one, many);
+        let slices = if self.items.len() == 1 {
+            one = pieces.next();
+            one.as_slice()
+        } else {
+            many = Vec::from_iter(pieces);
+            &many
+        };
+        let count = slices.len();
         let written = match self.items.get(count) {
             Some(Item::File(_)) => stream.poll_write_more(cx, slices),
             _ => Pin::new(stream).poll_write_vectored(cx, slices),

@@ -5,6 +5,7 @@ use std::fmt::{Debug, Display};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_security::Principal;
@@ -84,6 +85,12 @@ pub trait Session: Debug + Send + Sync {
     /// the client has already sent then still run.
     fn half_closes(&self) -> bool {
         false
+    }
+
+    /// Ready when the connection must stop reading, respond to the requests that have started, and
+    /// close.
+    fn poll_recalled(&self, _cx: &mut Context<'_>) -> Poll<()> {
+        Poll::Pending
     }
 
     /// Whether a broker has dedicated the connection to one of its HTTP clients.

@@ -1,12 +1,15 @@
 //! Lets another task close a connection's socket, even if the connection's task is blocked.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::io;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::Stream;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::ListenerRole;
 
@@ -61,6 +64,25 @@ impl Socket {
         waker.clone_from(cx.waker());
         transfer(cx, stream)
     }
+
+    /// See [`Stream::readable_bytes`].
+    pub(super) fn readable_bytes(&self) -> usize {
+        self.state.lock().unpoisoned().as_mut().map_or(0, |(stream, _)| stream.readable_bytes())
+    }
+
+    /// Ends the output, and discards the input until the peer closes. Closing with unread input
+    /// would reset the connection, and the peer could lose responses.
+    pub(super) async fn linger(&self) -> io::Result<()> {
+        poll_fn(|cx| self.poll(cx, |cx, stream| Pin::new(stream).poll_shutdown(cx))).await?;
+        let mut discarded = vec![0; 16 << 10];
+        loop {
+            let mut buffer = ReadBuf::new(&mut discarded);
+            poll_fn(|cx| self.poll(cx, |cx, it| Pin::new(it).poll_read(cx, &mut buffer))).await?;
+            if buffer.filled().is_empty() {
+                return Ok(());
+            }
+        }
+    }
 }
 
 impl Drop for Socket {
@@ -71,8 +93,6 @@ impl Drop for Socket {
 
 #[cfg(test)]
 mod tests {
-    use std::future::poll_fn;
-
     use tokio::io::{AsyncWriteExt, duplex};
 
     use super::*;

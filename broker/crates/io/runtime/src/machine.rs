@@ -5,6 +5,7 @@
 //! its randomness is seeded, and a crash aborts all its tasks.
 
 mod cpu_request;
+mod memory;
 
 use std::fmt::{self, Debug, Formatter};
 use std::future::{Future, poll_fn};
@@ -144,6 +145,12 @@ pub fn cores() -> usize {
     }
     let available = thread::available_parallelism().map_or(1, usize::from);
     available.min(cpu_request::cores_max().unwrap_or(usize::MAX))
+}
+
+/// The memory limit, or else the machine's memory. `None` if unknown, as in a simulated node.
+#[must_use]
+pub fn memory_bytes() -> Option<usize> {
+    current().is_none().then(memory::limit).flatten()
 }
 
 /// Simulated latency of a blocking disk operation; `None` on a real machine.

@@ -196,8 +196,12 @@ impl AsyncRead for AutoFlushStream {
         {
             flushed?;
         }
-        self.stream.get_mut().0.start(buf.remaining());
-        let read = Pin::new(&mut self.stream).poll_read(cx, buf);
+        let (ahead, session) = self.stream.get_mut();
+        ahead.start(buf.remaining());
+        let read = match ahead.poll_feed(cx, session) {
+            Poll::Ready(Ok(())) => Pin::new(&mut self.stream).poll_read(cx, buf),
+            unfed => unfed,
+        };
         self.stream.get_mut().0.finish();
         read
     }

@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 const HANDSHAKE_BYTES_MAX: usize = 40 << 10;
 
 pub(crate) struct HandshakeLimit {
-    stream: Box<dyn Stream>,
+    pub(crate) stream: Box<dyn Stream>,
     /// Bytes that the client may still send; none if there is no limit.
     remaining: Option<usize>,
     /// Whether a read was attempted at the limit.

@@ -9,11 +9,15 @@ use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use rustls::ConnectionCommon;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 const SCRATCH_BYTES: usize = 256 << 10;
 /// A full TLS record, rounded up.
-const RECORD_BYTES: usize = 17 << 10;
+pub(crate) const RECORD_BYTES: usize = 17 << 10;
+
+/// What rustls reads at a time until its buffer has grown.
+const STEP_BYTES: usize = 4 << 10;
 
 thread_local! {
     static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
@@ -38,6 +42,10 @@ impl<S> ReadAhead<S> {
         self.wanted = Some(wanted);
     }
 
+    pub(crate) fn buffered(&self) -> usize {
+        self.unread.len()
+    }
+
     /// Returns the buffer to the thread.
     pub(crate) fn finish(&mut self) {
         if self.buffer.len() == SCRATCH_BYTES {
@@ -50,6 +58,52 @@ impl<S> ReadAhead<S> {
     }
 }
 
+impl<S: AsyncRead + Unpin> ReadAhead<S> {
+    /// Gives `session` a whole record before it parses. Otherwise it parses after each step, and
+    /// moves the incomplete record onto itself, which musl does one byte at a time.
+    pub(crate) fn poll_feed<D>(
+        &mut self,
+        cx: &mut Context<'_>,
+        session: &mut ConnectionCommon<D>,
+    ) -> Poll<io::Result<()>> {
+        if !session.wants_read() {
+            return Poll::Ready(Ok(()));
+        }
+        ready!(self.poll_fill(cx))?;
+        let mut rest = &self.buffer[self.unread.clone()];
+        if rest.len() > STEP_BYTES {
+            // Fails when the buffer of rustls is full.
+            while !rest.is_empty() && matches!(session.read_tls(&mut rest), Ok(1..)) {}
+            self.consume(self.unread.len() - rest.len());
+            let processed = session.process_new_packets();
+            processed.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_fill(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if self.unread.is_empty() {
+            if self.buffer.len() != SCRATCH_BYTES {
+                self.buffer = SCRATCH.take();
+            }
+            if self.buffer.is_empty() {
+                self.buffer = vec![0; SCRATCH_BYTES];
+            }
+            let len = SCRATCH_BYTES.min(self.wanted.unwrap_or(0) + RECORD_BYTES);
+            let mut ahead = ReadBuf::new(&mut self.buffer[..len]);
+            self.unread = 0..0;
+            ready!(Pin::new(&mut self.stream).poll_read(cx, &mut ahead))?;
+            self.unread = 0..ahead.filled().len();
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.unread.start += count;
+        self.wanted = self.wanted.map(|wanted| wanted.saturating_sub(count));
+    }
+}
+
 impl<S: AsyncRead + Unpin> AsyncRead for ReadAhead<S> {
     fn poll_read(
         self: Pin<&mut Self>,
@@ -57,24 +111,13 @@ impl<S: AsyncRead + Unpin> AsyncRead for ReadAhead<S> {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        let stream = Pin::new(&mut this.stream);
-        let Some(wanted) = this.wanted else { return stream.poll_read(cx, buf) };
-        if this.unread.is_empty() {
-            if this.buffer.len() != SCRATCH_BYTES {
-                this.buffer = SCRATCH.take();
-            }
-            if this.buffer.is_empty() {
-                this.buffer = vec![0; SCRATCH_BYTES];
-            }
-            let len = SCRATCH_BYTES.min(wanted + RECORD_BYTES);
-            let mut ahead = ReadBuf::new(&mut this.buffer[..len]);
-            ready!(stream.poll_read(cx, &mut ahead))?;
-            this.unread = 0..ahead.filled().len();
+        if this.wanted.is_none() {
+            return Pin::new(&mut this.stream).poll_read(cx, buf);
         }
+        ready!(this.poll_fill(cx))?;
         let count = this.unread.len().min(buf.remaining());
         buf.put_slice(&this.buffer[this.unread.start..][..count]);
-        this.unread.start += count;
-        this.wanted = Some(wanted.saturating_sub(count));
+        this.consume(count);
         Poll::Ready(Ok(()))
     }
 }

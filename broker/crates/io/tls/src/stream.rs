@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server;
 
 use crate::handshake_limit::HandshakeLimit;
-use crate::read_ahead::ReadAhead;
+use crate::read_ahead::{RECORD_BYTES, ReadAhead};
 
 /// File bytes read and encrypted at a time: sixteen maximum-size TLS records.
 const CHUNK: usize = 256 << 10;
@@ -71,6 +71,13 @@ impl Stream for TlsStream {
         }
         Poll::Ready(Ok(written))
     }
+
+    /// Assumes that rustls holds most of an incomplete record, which it does not report.
+    fn readable_bytes(&mut self) -> usize {
+        let (ahead, session) = self.inner.get_mut();
+        let decrypted = session.process_new_packets().map_or(0, |it| it.plaintext_bytes_to_read());
+        ahead.stream.stream.readable_bytes() + ahead.buffered() + decrypted + RECORD_BYTES
+    }
 }
 
 impl AsyncRead for TlsStream {
@@ -79,8 +86,12 @@ impl AsyncRead for TlsStream {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.inner.get_mut().0.start(buf.remaining());
-        let read = Pin::new(&mut self.inner).poll_read(cx, buf);
+        let (ahead, session) = self.inner.get_mut();
+        ahead.start(buf.remaining());
+        let read = match ahead.poll_feed(cx, session) {
+            Poll::Ready(Ok(())) => Pin::new(&mut self.inner).poll_read(cx, buf),
+            unfed => unfed,
+        };
         self.inner.get_mut().0.finish();
         read
     }

@@ -40,6 +40,11 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>>;
+
+    /// Estimates the bytes that can be read without waiting; 0 if unknown.
+    fn readable_bytes(&mut self) -> usize {
+        0
+    }
 }
 
 impl Stream for Box<dyn Stream> {
@@ -58,6 +63,10 @@ impl Stream for Box<dyn Stream> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         (**self).poll_write_more(cx, slices)
+    }
+
+    fn readable_bytes(&mut self) -> usize {
+        (**self).readable_bytes()
     }
 }
 
@@ -104,6 +113,10 @@ impl Stream for TcpStream {
                 written => return Poll::Ready(written),
             }
         }
+    }
+
+    fn readable_bytes(&mut self) -> usize {
+        rustix::io::ioctl_fionread(&*self).map_or(0, |bytes| bytes as usize)
     }
 }
 

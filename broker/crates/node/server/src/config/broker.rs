@@ -310,6 +310,7 @@ fn limits(settings: &Settings) -> Result<Limits, SettingsError> {
     Ok(Limits {
         max_frame_bytes,
         max_queued_bytes: max_queued_bytes(settings, max_frame_bytes)?,
+        scales_queued_bytes: !settings.values().contains_key("queued.max.request.bytes"),
         max_connections: settings.number("max.connections")?,
         max_connections_per_ip: settings.number("max.connections.per.ip")?,
         rate_window: Window {

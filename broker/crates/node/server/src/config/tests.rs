@@ -261,6 +261,8 @@ fn request_memory_fits_the_largest_request() {
     assert_eq!(bytes("queued.max.request.bytes=300000000"), Some(300_000_000));
     assert_eq!(bytes("queued.max.request.bytes=5"), Some(100 << 20));
     assert_eq!(bytes("queued.max.request.bytes=-1"), None);
+    let scales = |extra| config(extra).unwrap().limits.scales_queued_bytes;
+    assert!(scales("") && !scales("queued.max.request.bytes=104857600"));
 }
 
 #[test]

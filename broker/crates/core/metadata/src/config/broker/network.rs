@@ -124,7 +124,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "104857600",
         "Total memory for incoming client requests, in bytes; requests up to 64 KiB are exempt. \
          Larger requests wait while it is exhausted. One request of `socket.request.max.bytes` \
-         always fits. -1 = no limit (the default of Apache Kafka).",
+         always fits. If not set, an eighth of the memory limit applies where that is more. -1 = \
+         no limit (the default of Apache Kafka).",
     ),
     def("queued.max.requests", ConfigType::Int, "500", "Requests that may wait for a thread.")
         .at_least(1)
