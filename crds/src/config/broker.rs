@@ -120,6 +120,7 @@ const EXTENSIONS: &[&str] = &[
     "barnabas.bucket.kms.key.id",
     "barnabas.bucket.orphan.grace.ms",
     "barnabas.bucket.request.timeout.ms",
+    "barnabas.client.failover.enable",
     "barnabas.replica.fetch.interval.ms",
     "barnabas.restore.deleted.topics",
     "barnabas.restore.lost.objects",

@@ -167,6 +167,8 @@ pub enum Bug {
     LoseRecordOfImage,
     /// A node leaves out the last record of a metadata snapshot that it reads.
     LoseRecordOfSnapshot,
+    /// A follower's fetch is not woken by an append that follows a new high watermark.
+    LoseWakeUp,
     /// DeleteRecords with a lower offset moves the log start offset backwards.
     LowerLogStart,
     /// A marker is acknowledged before it is replicated.
@@ -300,6 +302,7 @@ impl Bug {
         Self::LoseAclsOfSnapshot,
         Self::LoseRecordOfImage,
         Self::LoseRecordOfSnapshot,
+        Self::LoseWakeUp,
         Self::LowerLogStart,
         Self::MarkWithoutReplicas,
         Self::OverwriteManifest,

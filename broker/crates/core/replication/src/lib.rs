@@ -2,11 +2,12 @@
 //!
 //! This crate does no I/O and reads no clock. The caller owns one [`Partition`] per log and reports
 //! events to it (appends, fetches, metadata, controller responses, ticks). The caller also keeps a
-//! [`WaitingProduce`] or [`WaitingFetch`] per delayed partition and a [`SessionCache`] for
-//! incremental fetches. Times are milliseconds on a monotonic clock.
+//! [`WaitingProduce`] per delayed partition and a [`SessionCache`] for incremental fetches. Times
+//! are milliseconds on a monotonic clock.
 
 mod deadlines;
 mod directory_choice;
+mod failover;
 mod fetcher;
 mod follower_checks;
 mod ids;
@@ -21,6 +22,7 @@ pub use deadlines::Deadlines;
 pub use directory_choice::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, UnplacedPartition, choose_directory,
 };
+pub use failover::{BrokerFailures, CLOSE_SPREAD_MS, Remedy};
 pub use fetcher::{
     Backoff, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher, FetcherRequest,
     FetcherScale, PartitionFetchOutcome, SessionFailure,
@@ -29,14 +31,14 @@ pub use follower_checks::{FollowerCheck, FollowerChecks};
 pub use ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 pub use partition::{
     Ack, AlterPartition, AlterPartitionOutcome, AlteredPartition, Brokers, Config, EpochError,
-    FollowerFetch, FollowerFetchError, IsrChange, LogBounds, LogEpochs, Metadata,
+    FollowerFetch, FollowerFetchError, IsrChange, LogBounds, LogEnds, LogEpochs, Metadata,
     NotEnoughReplicas, OutOfRangeAction, Partition, PartitionEffects, ReadableBytes, RecoveryState,
     RoleChange, UNKNOWN_OFFSET, truncation,
 };
-pub use purgatory::{AckOutcome, FetchBound, WaitingFetch, WaitingProduce};
+pub use purgatory::{AckOutcome, FetchBound, Growth, WaitingProduce};
 pub use restarts::BrokerRestarts;
 pub use session::{
-    FetchPartition, FetchPlan, QUIET_RESPONSES, ReadSummary, SESSION_PARTITIONS_MAX, Session,
+    FetchPartition, FetchPlan, IdleEntry, ReadSummary, SESSION_PARTITIONS_MAX, Session,
     SessionCache, SessionError, SessionId, SessionPosition, SessionRequest, SessionResponse,
     SessionWatch, SharedSession,
 };

@@ -14,7 +14,7 @@ mod truncation;
 
 pub use alter::{AlterPartition, AlterPartitionOutcome, AlteredPartition};
 pub use error::{EpochError, FollowerFetchError, NotEnoughReplicas};
-pub use tail::ReadableBytes;
+pub use tail::{LogEnds, ReadableBytes};
 pub use truncation::{LogEpochs, OutOfRangeAction, truncation};
 
 use std::cmp::Ordering;
@@ -111,7 +111,7 @@ pub struct FollowerFetch {
 /// State changes that the caller must act on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionEffects {
-    /// The high watermark moved: notify the delayed requests.
+    /// The high watermark moved.
     pub high_watermark_advanced: bool,
     /// A request for the controller. Pass the response to [`Partition::on_alter_response`].
     pub alter_partition: Option<AlterPartition>,
@@ -481,6 +481,12 @@ impl Partition {
         &self.replicas
     }
 
+    /// Whether an ongoing reassignment is adding a replica to `broker`.
+    #[must_use]
+    pub fn is_adding(&self, broker: NodeId) -> bool {
+        self.adding.contains(&broker)
+    }
+
     /// The committed in-sync replicas, when this replica leads.
     #[must_use]
     pub fn isr(&self) -> Vec<NodeId> {
@@ -535,10 +541,11 @@ impl Partition {
             .is_some_and(|leading| self.tail.high_watermark() >= leading.epoch_start())
     }
 
-    /// Readable byte counters for delayed fetches.
+    /// The state that delayed fetches compare.
     #[must_use]
-    pub fn progress(&self) -> ReadableBytes {
-        self.tail.progress()
+    pub fn ends(&self) -> LogEnds {
+        let (end_offset, high_watermark) = (self.end_offset(), self.high_watermark());
+        LogEnds { end_offset, high_watermark, bytes: self.tail.progress() }
     }
 
     /// Excludes adding replicas, unlike Apache Kafka. Otherwise a single-replica partition that

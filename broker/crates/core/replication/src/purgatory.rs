@@ -3,22 +3,17 @@
 //! `K` is the caller's key or handle for the partition.
 
 use crate::LeaderEpoch;
-use crate::partition::{Ack, ReadableBytes};
+use crate::partition::{Ack, LogEnds};
 
-/// One partition of a waiting fetch. Fetches with an error, a diverging epoch or a preferred read
-/// replica must not wait.
-#[derive(Debug)]
-pub struct WaitingFetch<K> {
-    /// The partition whose new records count towards `min_bytes`.
-    pub partition: K,
-    /// How far this fetch may read.
-    pub bound: FetchBound,
-    /// Bytes that the read found already.
-    pub available: u64,
-    /// The request's per-partition limit, which caps `available`.
-    pub max_bytes: u64,
-    /// [`crate::Partition::progress`] when it was read.
-    pub seen: ReadableBytes,
+/// What moved log ends mean to one reader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Growth {
+    /// Nothing that the reader can see.
+    None,
+    /// A new high watermark, which can wait for the next response.
+    HighWatermark,
+    /// Bytes that count towards `min_bytes`; at least one.
+    Bytes(u64),
 }
 
 /// How far a fetch may read.
@@ -33,35 +28,31 @@ pub enum FetchBound {
     Both,
 }
 
-impl<K> WaitingFetch<K> {
-    /// The bytes that count towards `min_bytes`.
+impl FetchBound {
+    /// The offset at which this reader has caught up.
     #[must_use]
-    pub fn counted(&self) -> u64 {
-        self.available.min(self.max_bytes)
+    pub fn offset(self, ends: &LogEnds) -> i64 {
+        if self == Self::HighWatermark { ends.high_watermark } else { ends.end_offset }
     }
 
-    /// Records newly readable bytes. Returns the growth of [`Self::counted`].
-    pub fn progressed(&mut self, progress: ReadableBytes) -> u64 {
-        let counted = self.counted();
-        if self.bound == FetchBound::Both
-            && progress.high_watermark_bytes > self.seen.high_watermark_bytes
-        {
-            self.available = u64::MAX;
-        }
-        let (before, after) = match self.bound {
-            FetchBound::LogEnd | FetchBound::Both => {
-                (self.seen.log_end_bytes, progress.log_end_bytes)
-            }
-            FetchBound::HighWatermark => {
-                (self.seen.high_watermark_bytes, progress.high_watermark_bytes)
-            }
+    /// What this reader gains between two states of a log.
+    #[must_use]
+    pub fn growth(self, before: &LogEnds, after: &LogEnds) -> Growth {
+        let has_committed = after.high_watermark > before.high_watermark;
+        let bytes = |ends: &LogEnds| match self {
+            Self::HighWatermark => ends.bytes.high_watermark_bytes,
+            Self::LogEnd | Self::Both => ends.bytes.log_end_bytes,
         };
-        // Progress reports may arrive out of order; ignore older ones.
-        if after > before {
-            self.available = self.available.saturating_add(after - before);
-            self.seen = progress;
+        if self == Self::Both && has_committed {
+            Growth::Bytes(u64::MAX)
+        } else if self.offset(after) > self.offset(before) {
+            // Records that were in the log when it was opened have no counted bytes.
+            Growth::Bytes(bytes(after).saturating_sub(bytes(before)).max(1))
+        } else if has_committed {
+            Growth::HighWatermark
+        } else {
+            Growth::None
         }
-        self.counted() - counted
     }
 }
 
@@ -105,32 +96,31 @@ impl AckOutcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::partition::ReadableBytes;
 
-    /// The growth after each report of log end bytes and high watermark bytes.
-    fn growth<const N: usize>(bound: FetchBound, reports: [(u64, u64); N]) -> [u64; N] {
-        let seen = ReadableBytes::default();
-        let mut wait = WaitingFetch { partition: (), bound, available: 0, max_bytes: 100, seen };
-        reports.map(|(log_end_bytes, high_watermark_bytes)| {
-            wait.progressed(ReadableBytes { log_end_bytes, high_watermark_bytes })
-        })
-    }
-
-    #[test]
-    fn caps_available_bytes_per_partition() {
-        assert_eq!(growth(FetchBound::LogEnd, [(90, 0), (500, 0), (600, 0)]), [90, 10, 0]);
-    }
-
-    #[test]
-    fn progress_reported_out_of_order_is_not_counted_twice() {
-        let reports = [(50, 50), (20, 20), (50, 50), (90, 90)];
-        assert_eq!(growth(FetchBound::HighWatermark, reports), [50, 0, 0, 40]);
+    fn ends(end_offset: u32, high_watermark: u32) -> LogEnds {
+        let [log_end_bytes, high_watermark_bytes] =
+            [end_offset, high_watermark].map(|offset| 80 * u64::from(offset));
+        let bytes = ReadableBytes { log_end_bytes, high_watermark_bytes };
+        LogEnds { end_offset: end_offset.into(), high_watermark: high_watermark.into(), bytes }
     }
 
     #[test]
     fn counts_bytes_up_to_bound() {
-        let reports = [(80, 0), (80, 80)];
-        assert_eq!(growth(FetchBound::HighWatermark, reports), [0, 80]);
-        assert_eq!(growth(FetchBound::LogEnd, reports), [80, 0]);
-        assert_eq!(growth(FetchBound::Both, reports), [80, 20]);
+        for (bound, on_append, on_commit) in [
+            (FetchBound::HighWatermark, Growth::None, Growth::Bytes(80)),
+            (FetchBound::LogEnd, Growth::Bytes(160), Growth::HighWatermark),
+            (FetchBound::Both, Growth::Bytes(160), Growth::Bytes(u64::MAX)),
+        ] {
+            assert_eq!(bound.growth(&ends(0, 0), &ends(2, 0)), on_append, "{bound:?}");
+            assert_eq!(bound.growth(&ends(2, 0), &ends(2, 1)), on_commit, "{bound:?}");
+            assert_eq!(bound.growth(&ends(2, 1), &ends(2, 1)), Growth::None, "{bound:?}");
+        }
+    }
+
+    #[test]
+    fn records_from_before_a_restart_count() {
+        let committed = LogEnds { high_watermark: 2, ..ends(2, 0) };
+        assert_eq!(FetchBound::HighWatermark.growth(&ends(2, 0), &committed), Growth::Bytes(1));
     }
 }

@@ -4,29 +4,34 @@
 //! responses carry only changes.
 //!
 //! A fetch reads only the *active* partitions of its session. A partition that was read to its end
-//! and stays unchanged becomes *idle*: the caller [watches](SessionWatch) it, and it costs nothing
-//! until it changes or a request lists it.
+//! is *idle*: the caller [watches](SessionWatch) it, and it costs nothing until it changes or a
+//! request lists it.
 
 mod shard;
 mod state;
 #[cfg(test)]
 mod tests;
 
-pub use state::{FetchPartition, QUIET_RESPONSES, ReadSummary, Session};
+pub use state::{FetchPartition, IdleEntry, ReadSummary, Session};
 
 use std::sync::{Arc, Weak};
 
 use barnabas_quotas::Account;
 use shard::Shard;
-use state::Inclusion;
 
 /// A fetch session id; 0 means no session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub i32);
 
-/// A partition's position in its session's read order. Idle partitions keep their position.
+/// Identifies a partition within its session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SessionPosition(pub u64);
+
+impl SessionPosition {
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
 
 /// Collects changes to the idle partitions of one session.
 pub trait SessionWatch: Default {
@@ -81,6 +86,8 @@ pub struct SessionRequest<K> {
 pub struct FetchPlan<S: SharedSession> {
     /// All partitions of the request, or the active ones of its session.
     pub partitions: Vec<(S::Key, FetchPartition)>,
+    /// What each of `partitions` reports to the watch. Empty without a session.
+    pub positions: Vec<SessionPosition>,
     /// The watch of the session's idle partitions.
     pub watch: Option<Arc<S::Watch>>,
     /// Whether the session also has idle partitions.
@@ -96,12 +103,27 @@ enum FetchKind {
     Incremental { id: SessionId, next_epoch: i32 },
 }
 
+impl FetchKind {
+    fn with_session<S: SharedSession, T>(
+        &self,
+        session: &Weak<S>,
+        access: impl FnOnce(&mut Session<S::Key, S::Watch>) -> T,
+    ) -> Result<T, SessionError> {
+        let Self::Incremental { next_epoch, .. } = *self else {
+            return Err(SessionError::NotFound);
+        };
+        session.upgrade().ok_or(SessionError::NotFound)?.with(|session| {
+            (session.epoch == next_epoch).then(|| access(session)).ok_or(SessionError::InvalidEpoch)
+        })
+    }
+}
+
 impl<S: SharedSession> FetchPlan<S> {
     /// The plan of a request that neither uses nor opens a session.
     #[must_use]
     pub fn sessionless(partitions: Vec<(S::Key, FetchPartition)>) -> Self {
         let (session, kind) = (Weak::new(), FetchKind::Sessionless);
-        Self { partitions, watch: None, has_idle: false, session, kind }
+        Self { partitions, positions: Vec::new(), watch: None, has_idle: false, session, kind }
     }
 
     /// Plans an incremental request without the cache. If the plan has no session id, the session
@@ -126,18 +148,20 @@ impl<S: SharedSession> FetchPlan<S> {
                 return Err(SessionError::TopicIds);
             }
             let too_large = session.len() + request.partitions.len() > SESSION_PARTITIONS_MAX;
-            session.activate_changed();
+            session.activate_changed(|_, _, _| {});
             session.update(request);
             if std::mem::take(&mut session.have_acls_changed) || too_large {
                 session.activate_all();
             }
+            let (partitions, positions) = session.plan();
             if session.is_empty() || too_large {
-                return Ok(Self::sessionless(session.plan()));
+                return Ok(Self::sessionless(partitions));
             }
             session.last_used_ms = now_ms;
             session.epoch = next_epoch(session.epoch);
             Ok(Self {
-                partitions: session.plan(),
+                partitions,
+                positions,
                 watch: Some(Arc::clone(&session.watch)),
                 has_idle: session.idle_len() > 0,
                 session: Arc::downgrade(shared),
@@ -158,16 +182,24 @@ impl<S: SharedSession> FetchPlan<S> {
         matches!(self.kind, FetchKind::Full { .. })
     }
 
-    /// Appends the session's idle partitions that have changed.
+    /// Takes the reports of the watch, and appends the session's idle partitions that have changed.
     ///
     /// # Errors
     ///
     /// Fails if the session was removed or a later request advanced it.
     pub fn extend(&mut self) -> Result<(), SessionError> {
-        let (changed, idle) = self.with_session(|it| (it.activate_changed(), it.idle_len()))?;
-        self.partitions.extend(changed);
-        self.has_idle = idle > 0;
-        Ok(())
+        let Self { partitions, positions, watch, has_idle, session, kind } = self;
+        if !matches!(kind, FetchKind::Incremental { .. }) {
+            drop(watch.as_deref().map(SessionWatch::take_changed));
+            return Ok(());
+        }
+        kind.with_session(session, |session| {
+            session.activate_changed(|key, requested, position| {
+                partitions.push((key.clone(), requested));
+                positions.push(position);
+            });
+            *has_idle = session.idle_len() > 0;
+        })
     }
 
     /// Determines the partitions to include in the response. `results` are in plan order.
@@ -181,37 +213,13 @@ impl<S: SharedSession> FetchPlan<S> {
     /// Panics unless there is one result per partition.
     pub fn respond(&self, results: &[ReadSummary]) -> Result<SessionResponse, SessionError> {
         assert_eq!(self.partitions.len(), results.len(), "expected one result per partition");
-        let (session_id, mut quiet) = (self.session_id(), Vec::new());
-        let mut included = vec![true; results.len()];
-        if session_id != SessionId(0) {
-            self.with_session(|session| {
-                for (index, ((key, _), result)) in self.partitions.iter().zip(results).enumerate() {
-                    let inclusion = session.record_result(key, result);
-                    if let Inclusion::Quiet(position) = inclusion {
-                        quiet.push((index, position));
-                    }
-                    included[index] = inclusion == Inclusion::Included;
-                }
-            })?;
+        let session_id = self.session_id();
+        if session_id == SessionId(0) {
+            return Ok(SessionResponse { session_id, included: vec![true; results.len()] });
         }
-        Ok(SessionResponse { session_id, included, quiet })
-    }
-
-    /// Skips these partitions of a completed plan until the watch reports a change. No-op if the
-    /// session has advanced, because the next request may have consumed such a report.
-    pub fn set_idle(&self, watched: &[SessionPosition]) {
-        let _ = self.with_session(|session| watched.iter().for_each(|at| session.set_idle(*at)));
-    }
-
-    fn with_session<T>(
-        &self,
-        access: impl FnOnce(&mut Session<S::Key, S::Watch>) -> T,
-    ) -> Result<T, SessionError> {
-        let FetchKind::Incremental { next_epoch, .. } = self.kind else {
-            return Err(SessionError::NotFound);
-        };
-        self.session.upgrade().ok_or(SessionError::NotFound)?.with(|session| {
-            (session.epoch == next_epoch).then(|| access(session)).ok_or(SessionError::InvalidEpoch)
+        self.kind.with_session(&self.session, |session| SessionResponse {
+            session_id,
+            included: session.record_results(&self.positions, results),
         })
     }
 
@@ -232,8 +240,6 @@ pub struct SessionResponse {
     pub session_id: SessionId,
     /// For every partition of the plan whether the response includes it.
     pub included: Vec<bool>,
-    /// The partitions that may [become idle](FetchPlan::set_idle), by their index in the plan.
-    pub quiet: Vec<(usize, SessionPosition)>,
 }
 
 /// The request's session cannot be used.
@@ -353,7 +359,8 @@ impl<S: SharedSession> SessionCache<S> {
         self.sessions().map(|session| session.with(|it| it.idle_len())).sum()
     }
 
-    fn sessions(&self) -> impl Iterator<Item = &S> {
+    /// All sessions.
+    pub fn sessions(&self) -> impl Iterator<Item = &S> {
         self.shards.iter().flat_map(Shard::sessions)
     }
 

@@ -9,7 +9,7 @@ use barnabas_records::validation::validate;
 use barnabas_records::{
     BatchHeader, EncodedBatch, ProducerFields, Validated, ValidationError, ValidationRules,
 };
-use barnabas_replication::{LeaderEpoch, ReadableBytes};
+use barnabas_replication::LeaderEpoch;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{AppendError, AppendInfo, Appended, Origin, ProducerError};
 use barnabas_wire::ErrorCode;
@@ -17,7 +17,7 @@ use bytes::Bytes;
 
 use crate::first_batches::FirstBatches;
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
-use crate::{LinkSettings, PartitionError, Replica, Settings, Waiters, WritePurpose};
+use crate::{LinkSettings, PartitionError, Replica, Settings, Waiters, WakeUps, WritePurpose};
 
 /// The origin and preconditions of a leader append.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ pub struct AppendSource {
 }
 
 /// Outcome of a produced batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Produced {
     /// The assigned offsets.
     pub info: AppendInfo,
@@ -43,8 +43,8 @@ pub struct Produced {
     pub required_offset: i64,
     /// Whether the high watermark has already reached `required_offset`.
     pub acknowledged: bool,
-    /// Waiters on the partition have to be notified, see [`Replica::notify_produced`].
-    advance: Option<AppendProgress>,
+    /// See [`Replica::notify_produced`]. Until then, these fetches end only at their deadline.
+    wake_ups: WakeUps,
 }
 
 /// An append whose waiters have not been notified yet.
@@ -53,14 +53,7 @@ struct UnnotifiedAppend {
     leader_epoch: LeaderEpoch,
     /// Whether the high watermark has passed the append.
     acknowledged: bool,
-    advance: Option<AppendProgress>,
-}
-
-/// The effect of an append on delayed requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct AppendProgress {
-    progress: ReadableBytes,
-    high_watermark_moved: bool,
+    wake_ups: WakeUps,
 }
 
 impl Replica {
@@ -163,7 +156,7 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<Produced, PartitionError> {
         let source = AppendSource { origin: Origin::Client, acks_all, leader_epoch: None };
-        let UnnotifiedAppend { info, leader_epoch, acknowledged, advance } =
+        let UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups } =
             self.append_in_sequence(validated.batch, source, guard, clock)?;
         Ok(Produced {
             info,
@@ -172,7 +165,7 @@ impl Replica {
             log_append_time_ms: if validated.log_append_time < 0 { -1 } else { info.max_timestamp },
             required_offset: info.last_offset + 1,
             acknowledged,
-            advance,
+            wake_ups,
         })
     }
 
@@ -216,11 +209,12 @@ impl Replica {
         })
     }
 
-    /// Wakes the requests that wait for the produced records.
-    pub fn notify_produced(&self, produced: &Produced, waiters: &Waiters) {
-        if let Some(advance) = produced.advance {
-            waiters.progressed(self, advance.progress, advance.high_watermark_moved);
+    /// Wakes the fetches that wait for the produced records.
+    pub fn notify_produced(&self, produced: &mut Produced, waiters: &Waiters) {
+        if !produced.acknowledged {
+            waiters.mark_lagging(self);
         }
+        drop(std::mem::take(&mut produced.wake_ups));
     }
 
     /// Appends batches without validation. Returns their offsets and whether the high watermark has
@@ -253,10 +247,10 @@ impl Replica {
         clock: &dyn Clock,
         waiters: &Waiters,
     ) -> Result<(AppendInfo, bool), PartitionError> {
-        let UnnotifiedAppend { info, acknowledged, advance, .. } =
+        let UnnotifiedAppend { info, acknowledged, .. } =
             self.append_without_notify(batches, source, guard, &|| true, clock)?;
-        if let Some(advance) = advance {
-            waiters.progressed(self, advance.progress, advance.high_watermark_moved);
+        if !acknowledged {
+            waiters.mark_lagging(self);
         }
         Ok((info, acknowledged))
     }
@@ -276,8 +270,8 @@ impl Replica {
         waiters: &Waiters,
     ) -> Result<AppendInfo, PartitionError> {
         let appended = self.append_without_notify(batches, source, None, condition, clock)?;
-        if let Some(advance) = appended.advance {
-            waiters.progressed(self, advance.progress, advance.high_watermark_moved);
+        if !appended.acknowledged {
+            waiters.mark_lagging(self);
         }
         Ok(appended.info)
     }
@@ -360,7 +354,7 @@ impl Replica {
         }
         self.check_transactions(batches, source.origin, guard)?;
         let purpose = WritePurpose::of_appended(batches.iter().map(EncodedBatch::header));
-        let dir = self.dir();
+        let dir = self.dir.load();
         dir.admit(bytes, purpose.max(self.purpose()))?;
         let wall_ms = clock.wall_ms();
         let appended = self
@@ -370,31 +364,22 @@ impl Replica {
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         let info = *appended.info();
-        let mut core = self.core();
+        let mut core = self.core_mut();
         if matches!(appended, Appended::Duplicate(_)) {
             let acknowledged = core.high_watermark() > info.last_offset;
-            return Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, advance: None });
+            let wake_ups = WakeUps::default();
+            return Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups });
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(BatchHeader::is_transactional) {
             self.verifications().appended(&batch);
         }
-        let advanced = self.appended(&mut core, &info, now_ms)?;
-        let high_watermark = core.high_watermark();
-        if advanced {
-            self.log.set_high_watermark(high_watermark);
-        }
-        let progress = core.progress();
-        drop(core);
+        self.appended(&mut core, &info, now_ms)?;
+        let acknowledged = core.high_watermark() > info.last_offset;
+        let wake_ups = core.into_wake_ups();
         drop(appending);
         self.after_append(&info, &settings);
-        let advance = Some(AppendProgress { progress, high_watermark_moved: advanced });
-        Ok(UnnotifiedAppend {
-            info,
-            leader_epoch,
-            acknowledged: high_watermark > info.last_offset,
-            advance,
-        })
+        Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups })
     }
 
     fn may_append(

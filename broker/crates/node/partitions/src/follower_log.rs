@@ -27,7 +27,7 @@ impl Replica {
         leader_epoch: i32,
         clock: &dyn Clock,
     ) -> Result<Option<AppendInfo>, PartitionError> {
-        let (dir, bytes) = (self.dir(), records.len() as u64);
+        let (dir, bytes) = (self.dir.load(), records.len() as u64);
         // Inspect the batches only when the volume is full.
         dir.admit(bytes, self.purpose()).or_else(|_| {
             let has_open_transaction = self.log.first_unstable_offset().is_some();

@@ -12,7 +12,7 @@ use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_storage::{AppendError, AppendInfo, EpochEnd, Log, SliceIndex};
 use bytes::Bytes;
 
-use crate::{PartitionError, Replica, Waiters};
+use crate::{PartitionError, Replica};
 
 /// One partition of a leader's Fetch response.
 #[derive(Clone, Debug)]
@@ -65,7 +65,6 @@ impl Replica {
         &self,
         sent: &Replicated,
         clock: &dyn Clock,
-        waiters: &Waiters,
     ) -> Result<(FetchPosition, u64), PartitionError> {
         let appending = self.lock_as_follower(sent.leader_epoch)?;
         let appended = self.append_verbatim(sent, clock).inspect_err(|_| {
@@ -76,31 +75,25 @@ impl Replica {
             }
         })?;
         if let Some(info) = &appended {
-            self.appended(&mut self.core(), info, clock.monotonic_ms())?;
+            self.appended(&mut self.core_mut(), info, clock.monotonic_ms())?;
         }
         if self.settings().syncs_every_append() {
             // The next fetch shows the leader that the records are durable here.
             let flushed = machine::wait_for_disk(|| self.log.flush_all());
             flushed.map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))?;
         }
-        let mut core = self.core();
+        let mut core = self.core_mut();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
         core.set_log_verified();
         core.set_leader_removal_bound(sent.removal_bound);
-        let advanced = core.update_high_watermark_from_leader(sent.high_watermark);
-        if advanced {
-            self.log.set_high_watermark(core.high_watermark());
-        }
+        core.update_high_watermark_from_leader(sent.high_watermark);
         let start = sent.log_start_offset.min(core.end_offset());
-        let progress = core.progress();
-        drop(core);
+        let wake_ups = core.into_wake_ups();
         if start > self.log.start_offset() {
             self.move_start(|log| self.dir().writes.run(|| log.increment_start_offset(start)))?;
         }
         drop(appending);
-        if advanced {
-            waiters.progressed(self, progress, advanced);
-        }
+        drop(wake_ups);
         let bytes = appended.map_or(0, |info| info.bytes);
         Ok((self.position(sent.leader_epoch), bytes))
     }

@@ -23,12 +23,12 @@ impl Partitions {
         brokers: &dyn Brokers,
     ) -> Result<i64, FollowerFetchError> {
         let now_ms = self.clock().monotonic_ms();
-        let mut core = replica.core();
+        let mut core = replica.core_mut();
         let removal_bound = core.removal_bound();
         let effects = core.follower_fetched(fetch, brokers, now_ms)?;
         if core.removal_bound() != removal_bound {
             // Other followers need the new bound even if the partition is idle for them.
-            replica.end_watches(&mut core);
+            core.end_watches();
         }
         let high_watermark = core.high_watermark();
         drop(core);
@@ -73,10 +73,10 @@ impl Partitions {
     }
 
     /// Checks the followers of all partitions, since a cancelled request may append without marking
-    /// its partition. Also frees the wait lists of idle partitions.
+    /// its partition. Also frees the wait lists of quiet partitions.
     pub fn check_all_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
         for replica in self.all() {
-            replica.waits.shrink();
+            replica.shrink_waits();
             self.check_followers_of(&replica, brokers, awake_since_ms);
         }
     }
@@ -88,7 +88,7 @@ impl Partitions {
         awake_since_ms: i64,
     ) {
         let now_ms = self.clock().monotonic_ms();
-        let mut core = replica.core();
+        let mut core = replica.core_mut();
         let effects = core.tick(brokers, now_ms, awake_since_ms);
         let is_lagging = core.is_leader() && core.high_watermark() < core.end_offset();
         drop(core);
@@ -107,7 +107,7 @@ impl Partitions {
         brokers: &dyn Brokers,
     ) {
         let now_ms = self.clock().monotonic_ms();
-        let effects = replica.core().on_alter_response(sent, response, brokers, now_ms);
+        let effects = replica.core_mut().on_alter_response(sent, response, brokers, now_ms);
         match effects.isr_change {
             Some(IsrChange::Expanded) => self.metrics.replicas.isr_expands.inc(),
             Some(IsrChange::Shrunk) => self.metrics.replicas.isr_shrinks.inc(),
@@ -120,26 +120,12 @@ impl Partitions {
     pub(super) fn brokers_changed(&self, brokers: &dyn Brokers) {
         let now_ms = self.clock().monotonic_ms();
         for replica in self.all() {
-            let moved = replica.core().brokers_changed(brokers, now_ms);
-            if moved {
-                self.high_watermark_moved(&replica);
-            }
+            replica.core_mut().brokers_changed(brokers, now_ms);
         }
     }
 
-    /// Passes the high watermark to the log and notifies the waiters.
-    pub(super) fn high_watermark_moved(&self, replica: &Arc<Replica>) {
-        let core = replica.core();
-        let (high_watermark, progress) = (core.high_watermark(), core.progress());
-        replica.log.set_high_watermark(high_watermark);
-        drop(core);
-        self.waiters.progressed(replica, progress, true);
-    }
-
     fn apply_effects(&self, replica: &Arc<Replica>, effects: PartitionEffects) {
-        if effects.high_watermark_advanced {
-            self.high_watermark_moved(replica);
-        } else if effects.isr_change.is_some() {
+        if effects.isr_change.is_some() {
             // An append may now have too few replicas.
             replica.acknowledge();
         }

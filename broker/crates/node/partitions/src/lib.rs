@@ -47,6 +47,7 @@ mod verification;
 mod wait_lists;
 mod waiters;
 mod watch;
+mod watchers;
 mod watching;
 
 pub use append::{AppendSource, Produced};
@@ -77,4 +78,5 @@ pub use space_report::SpaceReport;
 pub use usage::UsageLimits;
 pub use verification::VerificationGuard;
 pub use waiters::Waiters;
-pub use watch::Watch;
+pub use watch::{Alarm, WakeUps, Watch};
+pub use watchers::Interest;

@@ -167,7 +167,7 @@ pub(super) fn replicas_of(partitions: &Partitions, dir: &Arc<LogDir>) -> Vec<Arc
 async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
     for (key, flush) in dir.take_flushes() {
         let Some(replica) = partitions.get(&key) else { continue };
-        let (waiters, clock) = (Arc::clone(&partitions.waiters), Arc::clone(partitions.clock()));
+        let clock = Arc::clone(partitions.clock());
         let submitted = dir.background.submit(move || {
             let result = replica.log.flush(flush.upto);
             let is_synced = result.is_ok();
@@ -177,8 +177,8 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
                 tracing::error!(partition = %key, %error, "failed to sync a log");
                 replica.handle_error(&error.into());
             }
-            if is_synced && let Some(progress) = replica.synced(clock.monotonic_ms()) {
-                waiters.progressed(&replica, progress, true);
+            if is_synced {
+                replica.synced(clock.monotonic_ms());
             }
             if !is_synced && !replica.is_offline() {
                 // The volume is full. Retry, since there may be no further append to trigger a

@@ -329,8 +329,8 @@ impl Partitions {
     pub(super) fn on_dir_offline(&self, dir: &Arc<LogDir>) {
         for replica in self.all() {
             if replica.is_in(dir) {
-                replica.end_watches(&mut replica.core());
-                replica.interrupt_waits();
+                drop(replica.lock_and_notify());
+                replica.interrupt_produces();
             }
         }
     }
@@ -391,13 +391,10 @@ impl Partitions {
         let change = replica.apply_metadata(&metadata, self.clock.monotonic_ms());
         self.waiters.mark_lagging(replica);
         if matches!(change, RoleChange::Leader | RoleChange::Follower) {
-            replica.interrupt_waits();
+            replica.interrupt_produces();
             self.starts_moved.notify_waiters();
-        } else if change == RoleChange::StillLeader {
-            replica.on_epoch_bump();
-        } else if change == RoleChange::Unchanged && metadata.leader == Some(NodeId(self.node_id)) {
-            // A replica that left the ISR no longer holds the high watermark.
-            self.high_watermark_moved(replica);
+        } else {
+            replica.acknowledge();
         }
     }
 
@@ -416,11 +413,7 @@ impl Partitions {
             // A topic that is gone keeps its settings until its logs are removed.
             if image.topics.by_id(replica.key.topic).is_some() {
                 let settings = self.settings(replica.topic(), replica.key, resolver);
-                let now_ms = self.clock.monotonic_ms();
-                if replica.apply_settings(settings, now_ms) {
-                    let progress = replica.inspect(barnabas_replication::Partition::progress);
-                    self.waiters.progressed(&replica, progress, true);
-                }
+                replica.apply_settings(settings, self.clock.monotonic_ms());
             }
         }
     }
@@ -458,7 +451,7 @@ impl Partitions {
     /// elsewhere.
     fn resign_leadership(replica: &Replica) {
         replica.step_down();
-        replica.interrupt_waits();
+        replica.interrupt_produces();
     }
 
     /// Deletes a retired replica's log. Requests that still hold it fail or read what is open.

@@ -369,9 +369,7 @@ impl Move {
         log.set_high_watermark(self.replica.core().high_watermark());
         drop(guard);
         // Complete the requests that were waiting for a sync of the old log.
-        if let Some(progress) = self.replica.synced(partitions.clock().monotonic_ms()) {
-            partitions.waiters.progressed(&self.replica, progress, true);
-        }
+        self.replica.synced(partitions.clock().monotonic_ms());
         self.remove_old(copy, &source);
         Ok(Event::Replaced)
     }

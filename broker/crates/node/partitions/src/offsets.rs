@@ -90,8 +90,8 @@ impl Replica {
         let bounds = self.bounds(&core);
         let offset = match kind {
             ReadKind::Committed => bounds.last_stable,
-            ReadKind::Uncommitted => bounds.high_watermark,
-            ReadKind::Replica => bounds.end,
+            ReadKind::Uncommitted => bounds.ends.high_watermark,
+            ReadKind::Replica => bounds.ends.end_offset,
         };
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
     }
@@ -130,8 +130,8 @@ impl Replica {
         drop(core);
         let limit = match kind {
             ReadKind::Committed => bounds.last_stable,
-            ReadKind::Uncommitted => bounds.high_watermark,
-            ReadKind::Replica => bounds.end,
+            ReadKind::Uncommitted => bounds.ends.high_watermark,
+            ReadKind::Replica => bounds.ends.end_offset,
         };
         match found {
             Some(TimestampOffset { timestamp, offset, leader_epoch }) if offset < limit => {

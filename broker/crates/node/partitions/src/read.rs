@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_replication::{LeaderEpoch, NodeId, Partition, ReadableBytes};
+use barnabas_replication::{LeaderEpoch, LogEnds, NodeId};
 use barnabas_storage::{AbortedTxn, EpochEnd, FileRange, ReadError, ReadRequest};
 
 use crate::replica::Bounds;
@@ -48,7 +48,7 @@ pub struct ReadResult {
     pub last_stable_offset: i64,
     /// Start of the log.
     pub log_start_offset: i64,
-    /// See [`Partition::removal_bound`].
+    /// See [`barnabas_replication::Partition::removal_bound`].
     pub removal_bound: i64,
     /// Records, if there are any.
     pub range: Option<FileRange>,
@@ -62,8 +62,8 @@ pub struct ReadResult {
     pub end_offset: i64,
     /// This broker's current leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The baseline for a delayed fetch.
-    pub progress: ReadableBytes,
+    /// The baseline for [`Replica::watch`].
+    pub(crate) ends: LogEnds,
     /// The preferred read replica (KIP-392). If set, there are no records.
     pub preferred: Option<NodeId>,
     /// The log's truncation count before the lookup.
@@ -90,10 +90,11 @@ impl Replica {
     }
 
     /// Like [`Replica::read`], but returns `None` instead of waiting for the disk.
-    pub(crate) fn read_cached(
-        &self,
-        params: &ReadParams,
-    ) -> Result<Option<ReadResult>, PartitionError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`Replica::read`].
+    pub fn read_cached(&self, params: &ReadParams) -> Result<Option<ReadResult>, PartitionError> {
         let (read, request) = self.plan_read(params)?;
         let Some(request) = request else { return Ok(Some(read)) };
         let found = self.log.read_cached(&request).map_err(|error| self.read_failed(error))?;
@@ -104,16 +105,6 @@ impl Replica {
         let error = error.into();
         self.handle_error(&error);
         error
-    }
-
-    /// Whether nothing has changed since `read`. `core` is this replica's locked state.
-    #[must_use]
-    pub fn is_unchanged_since(&self, core: &Partition, read: &ReadResult) -> bool {
-        core.leader_epoch() == read.leader_epoch
-            && core.progress() == read.progress
-            && (core.end_offset(), core.high_watermark()) == (read.end_offset, read.high_watermark)
-            && self.log.start_offset() == read.log_start_offset
-            && core.removal_bound() == read.removal_bound
     }
 
     /// The result without records, and the log read that finds them, unless the reader diverges.
@@ -136,11 +127,11 @@ impl Replica {
         let committed = params.kind == ReadKind::Committed;
         let upper = match params.kind {
             ReadKind::Committed => bounds.last_stable,
-            ReadKind::Uncommitted if is_seeded(Bug::ReadUncommitted) => bounds.end,
-            ReadKind::Uncommitted => bounds.high_watermark,
-            ReadKind::Replica => bounds.end,
+            ReadKind::Uncommitted if is_seeded(Bug::ReadUncommitted) => bounds.ends.end_offset,
+            ReadKind::Uncommitted => bounds.ends.high_watermark,
+            ReadKind::Replica => bounds.ends.end_offset,
         };
-        if params.offset > bounds.end {
+        if params.offset > bounds.ends.end_offset {
             return Err(PartitionError::OutOfRange);
         }
         let request = ReadRequest {
@@ -162,7 +153,7 @@ impl Replica {
 
     fn without_records(&self, bounds: &Bounds) -> ReadResult {
         ReadResult {
-            high_watermark: bounds.high_watermark,
+            high_watermark: bounds.ends.high_watermark,
             last_stable_offset: bounds.last_stable,
             log_start_offset: self.log.start_offset(),
             removal_bound: bounds.removal_bound,
@@ -170,9 +161,9 @@ impl Replica {
             is_final: false,
             aborted: None,
             diverging: None,
-            end_offset: bounds.end,
+            end_offset: bounds.ends.end_offset,
             leader_epoch: bounds.leader_epoch,
-            progress: bounds.progress,
+            ends: bounds.ends,
             preferred: None,
             truncations: 0,
         }

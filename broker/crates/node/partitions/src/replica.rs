@@ -3,13 +3,11 @@
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, Guard};
 use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_metrics::TopicCounters;
-use barnabas_replication::{
-    LeaderEpoch, Metadata, Partition, ReadableBytes, RecoveryState, RoleChange,
-};
+use barnabas_replication::{LeaderEpoch, LogEnds, Metadata, Partition, RecoveryState, RoleChange};
 use barnabas_runtime::{DiskMutex, Unpoisoned, machine};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
@@ -17,7 +15,7 @@ use crate::deletion::Delete;
 use crate::first_batches::FirstBatches;
 use crate::verification::Verifications;
 use crate::wait_lists::WaitLists;
-use crate::watch::Watcher;
+use crate::watchers::Watched;
 use crate::{LogDir, PartitionError, PartitionKey, Settings, WritePurpose};
 
 const RETIRED: u8 = 1;
@@ -30,16 +28,14 @@ pub struct Replica {
     /// The partition's key.
     pub key: PartitionKey,
     /// The current log directory.
-    dir: ArcSwap<LogDir>,
+    pub(super) dir: ArcSwap<LogDir>,
     /// The log. Leaders append through [`Replica::produce`] and [`Replica::append`] only.
     pub log: Log,
     pub(super) settings: ArcSwap<Settings>,
     /// Held from the role check until the append is recorded in `core`, so that only a leader
     /// assigns offsets and `core` sees them in order.
     pub(super) appending: DiskMutex<()>,
-    pub(super) core: DiskMutex<Partition>,
-    /// The fetch sessions that do not read the partition until it changes.
-    pub(super) watchers: Mutex<Vec<Watcher>>,
+    pub(super) core: DiskMutex<Watched>,
     pub(super) waits: WaitLists,
     /// Transactions that clients are about to write to. Allocated on first use.
     verifications: OnceLock<Box<Mutex<Verifications>>>,
@@ -62,11 +58,9 @@ pub struct Replica {
 /// A snapshot of the offsets that limit reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Bounds {
-    pub(super) high_watermark: i64,
+    pub(super) ends: LogEnds,
     pub(super) last_stable: i64,
-    pub(super) end: i64,
     pub(super) removal_bound: i64,
-    pub(super) progress: ReadableBytes,
     pub(super) leader_epoch: LeaderEpoch,
 }
 
@@ -87,8 +81,7 @@ impl Replica {
             log,
             settings: ArcSwap::new(settings),
             appending: DiskMutex::new(()),
-            core: DiskMutex::new(core),
-            watchers: Mutex::default(),
+            core: DiskMutex::new(Watched::new(core)),
             waits: WaitLists::default(),
             verifications: OnceLock::new(),
             first_batches: Mutex::default(),
@@ -195,10 +188,10 @@ impl Replica {
         if is_internal(self.topic()) { WritePurpose::Internal } else { WritePurpose::Records }
     }
 
-    /// The current settings.
+    /// The current settings. Borrowed, since most partitions share their reference count.
     #[must_use]
-    pub fn settings(&self) -> Arc<Settings> {
-        self.settings.load_full()
+    pub fn settings(&self) -> Guard<Arc<Settings>> {
+        self.settings.load()
     }
 
     /// The leader epoch, if this broker leads.
@@ -225,11 +218,7 @@ impl Replica {
         read(&self.core())
     }
 
-    pub(super) fn core(&self) -> MutexGuard<'_, Partition> {
-        self.core.lock().unpoisoned()
-    }
-
-    /// Records an append in the replication state. Returns whether the high watermark moved.
+    /// Records an append in the replication state.
     ///
     /// # Errors
     ///
@@ -239,7 +228,7 @@ impl Replica {
         core: &mut Partition,
         info: &AppendInfo,
         now_ms: i64,
-    ) -> Result<bool, PartitionError> {
+    ) -> Result<(), PartitionError> {
         let (end, previous_end) = (info.log_end_offset, core.end_offset());
         if !invariant!(
             end >= previous_end,
@@ -249,8 +238,8 @@ impl Replica {
             self.log.stop_for_bug(&format!("the log ends at {end}, not above {previous_end}"));
             return Err(PartitionError::Offline);
         }
-        self.end_watches(core);
-        Ok(core.appended(end, info.bytes, now_ms))
+        core.appended(end, info.bytes, now_ms);
+        Ok(())
     }
 
     /// Runs an append. The first one syncs the topic id, so it hands off the thread's other tasks:
@@ -266,11 +255,9 @@ impl Replica {
         let high_watermark = core.high_watermark();
         let unstable = self.log.first_unstable_offset().filter(|_| !is_seeded(Bug::ReadUnstable));
         Bounds {
-            high_watermark,
+            ends: core.ends(),
             last_stable: unstable.map_or(high_watermark, |offset| offset.min(high_watermark)),
-            end: core.end_offset(),
             removal_bound: core.removal_bound(),
-            progress: core.progress(),
             leader_epoch: core.leader_epoch(),
         }
     }
@@ -334,8 +321,8 @@ impl Replica {
         }
     }
 
-    /// Applies changed configs. Returns whether the high watermark moved.
-    pub(super) fn apply_settings(&self, settings: Arc<Settings>, now_ms: i64) -> bool {
+    /// Applies changed configs.
+    pub(super) fn apply_settings(&self, settings: Arc<Settings>, now_ms: i64) {
         self.log.set_config(settings.log.clone());
         let (min, synced_only) = (settings.min_insync_replicas, settings.syncs_every_append());
         if settings.link == self.link() {
@@ -346,25 +333,16 @@ impl Replica {
             self.settings.store(settings);
             self.update_epoch_cache(self.leading_epoch());
         }
-        let mut core = self.core();
-        let moved = core.min_insync_replicas_changed(min, now_ms)
-            | core.set_require_flush(synced_only, now_ms);
-        if moved {
-            self.log.set_high_watermark(core.high_watermark());
-        }
-        moved
+        let mut core = self.core_mut();
+        core.min_insync_replicas_changed(min, now_ms);
+        core.set_require_flush(synced_only, now_ms);
     }
 
-    /// Records a completed sync. Returns the readable bytes if the high watermark moved.
-    pub(super) fn synced(&self, now_ms: i64) -> Option<ReadableBytes> {
+    /// Records a completed sync.
+    pub(super) fn synced(&self, now_ms: i64) {
         // A concurrent truncation may have lowered the recovery point.
         let end_offset = self.log.recovery_point();
-        let mut core = self.core();
-        if !core.synced(end_offset, now_ms) {
-            return None;
-        }
-        self.log.set_high_watermark(core.high_watermark());
-        Some(core.progress())
+        self.core_mut().synced(end_offset, now_ms);
     }
 
     /// Advances the log start offset for DeleteRecords and returns it. -1 means the high watermark.

@@ -1,8 +1,7 @@
-//! Delayed Fetch and Produce requests. A request owns its timer and its entries in the replicas'
-//! lists.
+//! Delayed Fetch and Produce requests. A request owns its timer.
 //!
-//! A request checks a replica and joins its list while the replication state is locked. Every later
-//! change notifies the list, so no wake-up is lost.
+//! A produce checks a replica and joins its list while the replication state is locked. Every later
+//! change notifies the list, so no wake-up is lost. Fetches [watch](Replica::watch) their replicas.
 
 #[cfg(test)]
 mod tests;
@@ -12,17 +11,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
-use barnabas_replication::{Ack, AckOutcome, ReadableBytes, WaitingFetch, WaitingProduce};
+use barnabas_replication::{Ack, AckOutcome, WaitingProduce};
 use barnabas_runtime::{Clock, Counted, Unpoisoned};
-use tokio::sync::oneshot;
 
-use crate::wait_lists::{Acks, DelayedFetch, DelayedProduce, FetchToken};
-use crate::{PartitionKey, Replica};
+use crate::wait_lists::{Acks, DelayedProduce};
+use crate::{Alarm, Interest, PartitionKey, ReadResult, Replica, Watch};
 
-/// Unreplicated bytes up to which sending them to a follower is cheaper than waking a thread.
-const RELAY_MAX_BYTES: u64 = 32 << 10;
-
-/// Delays, wakes and counts the Fetch and Produce requests of one broker.
+/// Delays and counts the Fetch and Produce requests of one broker.
 #[derive(Debug)]
 pub struct Waiters {
     clock: Arc<dyn Clock>,
@@ -46,33 +41,31 @@ impl Waiters {
         }
     }
 
-    /// Waits until a fetch has enough bytes, is interrupted or expires. Returns at once if a
-    /// replica was removed or, with `leader_only`, does not lead.
-    ///
-    /// Dropping the future cancels the wait.
-    pub async fn fetch(
-        &self,
-        partitions: Vec<WaitingFetch<Arc<Replica>>>,
-        min_bytes: u64,
-        deadline_ms: i64,
-        leader_only: bool,
-    ) {
-        let (token, done) = oneshot::channel();
-        let counted = partitions.iter().map(WaitingFetch::counted);
-        let missing_bytes = counted.fold(min_bytes, u64::saturating_sub);
-        let request = Arc::new(DelayedFetch::new(missing_bytes, FetchToken(token)));
-        let mut entries = FetchEntries(Vec::with_capacity(partitions.len()));
-        for wait in partitions {
-            if !entries.join(&request, wait, leader_only) {
-                return;
-            }
-        }
+    /// Waits for the alarm of a watch. Returns `false` if the deadline has passed.
+    pub async fn fetch(&self, alarm: Alarm, deadline_ms: i64) -> bool {
         let _counted = Counted::new(&self.fetching, 1);
         tokio::select! {
             biased;
-            relayed = done => drop(relayed),
-            () = self.sleep_until(deadline_ms) => {}
+            relayed = alarm.0 => drop(relayed),
+            () = self.sleep_until(deadline_ms) => return false,
         }
+        self.clock.monotonic_ms() < deadline_ms
+    }
+
+    /// Waits until leaders have committed `missing_bytes` since their reads, one of them changes in
+    /// another way, or the deadline passes.
+    pub async fn committed<'a>(
+        &self,
+        reads: impl IntoIterator<Item = (&'a Replica, &'a ReadResult)>,
+        missing_bytes: u64,
+        deadline_ms: i64,
+    ) {
+        let watch = Watch::default();
+        let alarm = watch.expect(missing_bytes);
+        for (replica, read) in reads {
+            replica.watch(&watch, Interest::COMMITTED, read);
+        }
+        self.fetch(alarm, deadline_ms).await;
     }
 
     /// Waits until each append is replicated, fails or times out, and returns the outcomes in
@@ -95,28 +88,6 @@ impl Waiters {
             }
         }
         entries.request.take_outcomes()
-    }
-
-    /// Completes the requests satisfied by a partition's progress.
-    pub fn progressed(
-        &self,
-        replica: &Replica,
-        progress: ReadableBytes,
-        high_watermark_moved: bool,
-    ) {
-        let unreplicated = progress.log_end_bytes.saturating_sub(progress.high_watermark_bytes);
-        if unreplicated > 0 {
-            self.mark_lagging(replica);
-        }
-        let finished = replica.waits.progressed(progress);
-        if high_watermark_moved || unreplicated > RELAY_MAX_BYTES {
-            wake(finished);
-        } else {
-            wake_in_pairs(finished);
-        }
-        if high_watermark_moved {
-            replica.acknowledge();
-        }
     }
 
     /// Queues a partition for a follower lag check.
@@ -152,60 +123,15 @@ impl Waiters {
 }
 
 impl Replica {
-    /// Completes all delayed requests after a leader change, removal or disk failure.
-    pub(super) fn interrupt_waits(&self) {
-        wake(self.waits.interrupt_fetches());
+    /// Fails all delayed produces after a leader change, removal or disk failure.
+    pub(super) fn interrupt_produces(&self) {
         self.waits.settle_produces(|_, _| Ack::NotLeader);
     }
 
-    /// Wakes fetches and rechecks produces when this broker remains leader in a new epoch.
-    pub(super) fn on_epoch_bump(&self) {
-        wake(self.waits.interrupt_fetches());
-        self.acknowledge();
-    }
-
-    /// Rechecks delayed produces after a high watermark or ISR change.
+    /// Rechecks delayed produces after a change of the ISR or the leader epoch.
     pub(super) fn acknowledge(&self) {
-        if self.waits.has_produces() {
-            let core = self.core();
-            self.waits.settle_produces(|epoch, required| core.ack(epoch, required));
-        }
-    }
-}
-
-/// The replicas and tickets of a fetch, which leaves their lists when this is dropped.
-struct FetchEntries(Vec<(Arc<Replica>, u64)>);
-
-impl FetchEntries {
-    /// Joins a replica's list. Returns whether the fetch still has to wait.
-    fn join(
-        &mut self,
-        request: &Arc<DelayedFetch>,
-        wait: WaitingFetch<Arc<Replica>>,
-        leader_only: bool,
-    ) -> bool {
-        let WaitingFetch { partition: replica, bound, available, max_bytes, seen } = wait;
-        let mut wait = WaitingFetch { partition: (), bound, available, max_bytes, seen };
-        let core = replica.core();
-        let progress = core.progress();
-        if replica.is_retired()
-            || (leader_only && !core.is_leader())
-            || (progress != seen && request.credit(wait.progressed(progress)).is_some())
-        {
-            return false;
-        }
-        let ticket = replica.waits.add_fetch(request, wait);
-        drop(core);
-        self.0.push((replica, ticket));
-        true
-    }
-}
-
-impl Drop for FetchEntries {
-    fn drop(&mut self) {
-        for (replica, ticket) in &self.0 {
-            replica.waits.remove_fetch(*ticket);
-        }
+        let core = self.core();
+        self.waits.settle_produces(|epoch, required| core.ack(epoch, required));
     }
 }
 
@@ -238,18 +164,5 @@ impl Drop for ProduceEntries<'_> {
                 replica.waits.remove_produce(&self.request, wait.required_offset);
             }
         }
-    }
-}
-
-fn wake(finished: Vec<FetchToken>) {
-    drop(finished);
-}
-
-/// Lets the first fetch of each pair wake the second. Tokio runs a single woken task on the current
-/// thread, but unparks another thread for two.
-fn wake_in_pairs(finished: Vec<FetchToken>) {
-    let mut tokens = finished.into_iter();
-    while let (Some(first), Some(second)) = (tokens.next(), tokens.next()) {
-        let _ = first.0.send(second);
     }
 }

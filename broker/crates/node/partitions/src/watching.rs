@@ -1,78 +1,67 @@
-//! Registers and notifies the fetch sessions that watch an idle partition.
+//! Locks a replica's replication state, and lets readers watch it.
 
-use std::sync::{Arc, MutexGuard};
+#[cfg(test)]
+mod tests;
 
-use barnabas_replication::{BrokerEpoch, NodeId, Partition, SessionPosition};
+use barnabas_replication::Partition;
 use barnabas_runtime::Unpoisoned;
 
-use crate::watch::{Watch, Watcher};
-use crate::{ReadResult, Replica};
+use crate::watchers::{Core, CoreMut, Interest};
+use crate::{ReadResult, Replica, Watch};
 
 impl Replica {
-    /// Watches the partition if it is idle at `offset` and unchanged since `read`. Returns whether
-    /// the watch was registered.
-    pub fn watch(
-        &self,
-        watch: &Arc<Watch>,
-        position: SessionPosition,
-        follower: Option<(NodeId, BrokerEpoch)>,
-        offset: i64,
-        read: &ReadResult,
-    ) -> bool {
-        let mut core = self.core();
-        if !self.is_unchanged_since(&core, read)
-            || !core.is_idle_for(follower, offset)
-            || self.is_offline()
-            || self.is_retired()
-        {
-            return false;
-        }
-        let mut watchers = self.watchers.lock().unpoisoned();
-        // Keep one watcher per live session, so that closed sessions do not leak.
-        watchers.retain(|watcher| {
-            watcher.report_fetches(&mut core);
-            watcher.is_for_other_session(watch)
-        });
-        watchers.reserve_exact(1);
-        watchers.push(Watcher::new(watch, position, follower));
-        true
+    /// Reports to `watch` what has changed since `read`, or else the next change. Returns whether
+    /// the partition is idle: reading it again would change nothing until that report.
+    pub fn watch(&self, watch: &Watch, interest: Interest, read: &ReadResult) -> bool {
+        let Interest { bound, leader_only, idle_offset, follower, .. } = interest;
+        let mut state = self.core.lock().unpoisoned();
+        let core = &state.partition;
+        let can_serve = self.can_serve(core, leader_only);
+        let is_idle = can_serve
+            && idle_offset.is_some_and(|offset| core.is_idle_for(follower, offset))
+            && self.is_unchanged_since(core, read);
+        let growth = can_serve.then(|| bound.growth(&read.ends, &core.ends()));
+        let wake_ups = state.watch(watch, interest, is_idle, growth);
+        drop((state, wake_ups));
+        is_idle
     }
 
-    /// Locks the replication state and notifies watchers, for a change that idle readers must see.
-    pub(super) fn lock_and_notify(&self) -> MutexGuard<'_, Partition> {
-        let mut core = self.core();
-        self.end_watches(&mut core);
+    /// Whether another read would return the same as `read`, which found no records.
+    #[must_use]
+    pub fn is_unchanged(&self, read: &ReadResult, leader_only: bool) -> bool {
+        let core = self.core();
+        self.can_serve(&core, leader_only) && self.is_unchanged_since(&core, read)
+    }
+
+    fn can_serve(&self, core: &Partition, leader_only: bool) -> bool {
+        (core.is_leader() || !leader_only) && !self.is_retired() && !self.is_offline()
+    }
+
+    fn is_unchanged_since(&self, core: &Partition, read: &ReadResult) -> bool {
+        core.leader_epoch() == read.leader_epoch
+            && core.ends() == read.ends
+            && core.removal_bound() == read.removal_bound
+            && self.log.start_offset() == read.log_start_offset
+    }
+
+    pub(super) fn core(&self) -> Core<'_> {
+        Core(self.core.lock().unpoisoned())
+    }
+
+    pub(super) fn core_mut(&self) -> CoreMut<'_> {
+        CoreMut::new(self.core.lock().unpoisoned(), &self.log, &self.waits)
+    }
+
+    /// Locks the replication state for a change that all readers must see.
+    pub(super) fn lock_and_notify(&self) -> CoreMut<'_> {
+        let mut core = self.core_mut();
+        core.end_watches();
         core
     }
 
-    /// Makes the partition active in all sessions. They read it when `core` is unlocked.
-    pub(super) fn end_watches(&self, core: &mut Partition) {
-        let watchers = std::mem::take(&mut *self.watchers.lock().unpoisoned());
-        for watcher in watchers {
-            watcher.report_fetches(core);
-            watcher.report_change();
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use barnabas_storage::SimDisk;
-
-    use super::*;
-    use crate::fixture::{self, DIR_ID, KEY};
-
-    #[tokio::test]
-    async fn removed_replica_is_not_watched() {
-        let partitions = fixture::start(&SimDisk::new(1), Vec::new());
-        partitions.set_started();
-        fixture::apply(&partitions, DIR_ID, &[1]).await;
-        let replica = partitions.get(&KEY).unwrap();
-        let read = replica.redirected(NodeId(1));
-        let watch = Arc::new(Watch::default());
-        let try_watch = || replica.watch(&watch, SessionPosition(0), None, 0, &read);
-        assert!(try_watch());
-        replica.set_retired();
-        assert!(!try_watch());
+    /// Frees the memory of readers and produces that have left.
+    pub(super) fn shrink_waits(&self) {
+        self.waits.shrink();
+        self.core.lock().unpoisoned().shrink();
     }
 }

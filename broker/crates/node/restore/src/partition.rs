@@ -230,7 +230,7 @@ impl PartitionLoad<'_> {
     async fn append(&self, fetched: Replicated) -> Result<(), RestoreError> {
         self.on_disk(move |replica, partitions| {
             let clock = partitions.clock().as_ref();
-            replica.append_replicated(&fetched, clock, &partitions.waiters).map(drop)
+            replica.append_replicated(&fetched, clock).map(drop)
         })
         .await
     }

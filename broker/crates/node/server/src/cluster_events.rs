@@ -112,3 +112,12 @@ fn log_summary(summary: &ChangeSummary) {
         tracing::info!(count = partitions.count, examples, "{}", event.message());
     }
 }
+
+/// Explains the disconnects that these clients report.
+pub(crate) fn clients_disconnected(silent_broker: i32, connections: usize) {
+    tracing::info!(
+        silent_broker,
+        connections,
+        "closed connections of librdkafka clients, so that they find the new leaders"
+    );
+}

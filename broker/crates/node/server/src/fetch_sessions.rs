@@ -8,10 +8,14 @@ use std::sync::{Arc, Mutex, Weak};
 
 use barnabas_partitions::Watch;
 use barnabas_replication::{
-    FetchPlan, Session, SessionCache, SessionError, SessionId, SessionRequest, SharedSession,
+    FetchPlan, Session, SessionCache, SessionError, SessionId, SessionPosition, SessionRequest,
+    SharedSession,
 };
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
+
+/// The position of a partition that no session keeps.
+pub(crate) const UNTRACKED: SessionPosition = SessionPosition(u64::MAX);
 
 /// The fetch sessions of a broker.
 pub(crate) type FetchSessions = SessionCache<LockedSession>;

@@ -15,6 +15,7 @@ mod cluster_events;
 pub mod config;
 pub mod controller_link;
 mod creation;
+mod failover;
 mod fetch_sessions;
 pub mod follower;
 pub mod http;
@@ -31,4 +32,5 @@ pub mod telemetry;
 pub mod tiered_storage;
 pub mod tls;
 
+pub use fetch_sessions::TopicRef;
 pub use node::Node;

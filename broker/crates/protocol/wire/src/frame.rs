@@ -64,7 +64,7 @@ pub fn encode_request<R: Request>(
     client_id: Option<&str>,
     request: &R,
 ) -> Result<Frame, EncodeError> {
-    let mut encoder = start();
+    let mut encoder = start(0);
     let client_id = client_id.map(str::to_owned);
     RequestHeader { api_key: R::KEY, api_version: version, correlation_id, client_id }
         .encode(&mut encoder)?;
@@ -83,10 +83,11 @@ pub fn encode_response<M: Message>(
     correlation_id: i32,
     response: &M,
 ) -> Result<Frame, EncodeError> {
-    encode_counted_response(key, version, correlation_id, response).map(|(frame, _)| frame)
+    encode_counted_response(key, version, correlation_id, response, 0).map(|(frame, _)| frame)
 }
 
-/// Like [`encode_response`], but also returns the error code counts.
+/// Like [`encode_response`], but also returns the error code counts. The buffer starts with room
+/// for `expected_bytes`, so that records are not copied again as it grows.
 ///
 /// # Errors
 ///
@@ -96,16 +97,17 @@ pub fn encode_counted_response<M: Message>(
     version: i16,
     correlation_id: i32,
     response: &M,
+    expected_bytes: usize,
 ) -> Result<(Frame, ErrorCounts), EncodeError> {
-    let mut encoder = start();
+    let mut encoder = start(expected_bytes);
     ResponseHeader { correlation_id }.encode(&mut encoder, key, version);
     response.encode(&mut encoder, version)?;
     let errors = std::mem::take(&mut encoder.errors);
     Ok((finish(encoder)?, errors))
 }
 
-fn start() -> Encoder {
-    let mut encoder = Encoder::with_capacity(CAPACITY);
+fn start(expected_bytes: usize) -> Encoder {
+    let mut encoder = Encoder::with_capacity(CAPACITY + expected_bytes);
     encoder.put(&[0; 4]);
     encoder
 }

@@ -63,7 +63,7 @@ fn counts_nested_error_codes() {
     // Version 6 has no top-level error code.
     for (version, successes) in [(6, 1), (16, 2)] {
         let (frame, errors) =
-            encode_counted_response(ApiKey::Fetch, version, 9, &response).unwrap();
+            encode_counted_response(ApiKey::Fetch, version, 9, &response, 0).unwrap();
         assert_eq!(frame, encode_response(ApiKey::Fetch, version, 9, &response).unwrap());
         assert_eq!(errors.successes(), successes);
         assert_eq!(errors.failures(), [(ErrorCode::NOT_LEADER_OR_FOLLOWER, 2)]);

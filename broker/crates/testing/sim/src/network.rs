@@ -198,6 +198,13 @@ pub struct HostNetwork {
 }
 
 impl HostNetwork {
+    /// Whether the clients of this host claim to be librdkafka, for which brokers delay Metadata
+    /// and close connections after a failure. Every second host does.
+    #[must_use]
+    pub fn is_librdkafka(&self) -> bool {
+        matches!(self.address, IpAddr::V4(address) if address.to_bits() % 2 == 0)
+    }
+
     /// Connects to an address, retrying while it is unreachable.
     ///
     /// # Errors

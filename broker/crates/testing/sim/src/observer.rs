@@ -23,6 +23,7 @@ mod syncs;
 mod tests;
 pub mod tiers;
 mod voters;
+mod wake_ups;
 
 pub(crate) use contents::{find_segment_without_file, view, view_of_batches};
 pub use manifests::{AllowedLoss, ManifestChecker};
@@ -102,6 +103,7 @@ impl Observer {
         let durable = history.guarantees().durable;
         for (id, node) in &nodes {
             self.replicas(*id, node, history, &mut findings);
+            findings.extend(wake_ups::find_lost(*id, node));
         }
         if durable {
             for (id, node) in &nodes {

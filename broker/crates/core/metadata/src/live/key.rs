@@ -36,6 +36,7 @@ keys! {
         AUTO_CREATE_TOPICS_ENABLE = "auto.create.topics.enable",
         DEAD_LETTER_AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable",
         FOLLOWER_SKIPS_UPLOADED = "follower.fetch.last.tiered.offset.enable",
+        CLIENT_FAILOVER_ENABLE = "barnabas.client.failover.enable",
         LOG_CLEANER_ENABLE = "log.cleaner.enable",
         TRANSACTION_PARTITION_VERIFICATION_ENABLE = "transaction.partition.verification.enable",
     }

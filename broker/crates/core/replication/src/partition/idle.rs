@@ -10,15 +10,18 @@ impl Partition {
     pub fn is_idle_for(&self, follower: Option<(NodeId, BrokerEpoch)>, offset: i64) -> bool {
         let is_in_sync_at =
             |follower| self.leading.as_ref().is_some_and(|it| it.is_in_sync_at(follower, offset));
-        self.leader.is_some()
-            && (self.high_watermark(), self.end_offset()) == (offset, offset)
-            && follower.is_none_or(is_in_sync_at)
+        let end = if follower.is_some() { self.end_offset() } else { self.high_watermark() };
+        self.leader.is_some() && offset == end && follower.is_none_or(is_in_sync_at)
     }
 
-    /// Records a follower's last fetch of an idle partition. Call before appending, or the follower
-    /// appears silent since the partition became idle.
-    pub fn follower_fetched_idle(&mut self, follower: (NodeId, BrokerEpoch), at_ms: i64) {
-        let end_offset = self.end_offset();
+    /// Records a follower's last fetch of a partition that was idle at `end_offset`. Without this,
+    /// the follower would appear silent after the next append.
+    pub fn follower_fetched_idle(
+        &mut self,
+        follower: (NodeId, BrokerEpoch),
+        end_offset: i64,
+        at_ms: i64,
+    ) {
         if let Some(leading) = &mut self.leading {
             leading.record_idle_fetch(follower, end_offset, at_ms);
         }

@@ -18,6 +18,17 @@ pub struct ReadableBytes {
     pub high_watermark_bytes: u64,
 }
 
+/// The ends of a log, which decide what its readers can fetch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogEnds {
+    /// The next offset to be written.
+    pub end_offset: i64,
+    /// The first offset that consumers must not see yet.
+    pub high_watermark: i64,
+    /// The bytes before each of them.
+    pub bytes: ReadableBytes,
+}
+
 /// Invariant: `high_watermark <= end_offset`, and `unreplicated` holds the appends above the high
 /// watermark in order.
 #[derive(Debug)]

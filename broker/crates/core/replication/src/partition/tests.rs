@@ -127,7 +127,7 @@ fn single_replica_commits_immediately() {
     assert_eq!(alone.high_watermark(), 10);
     assert_eq!(alone.ack(alone.leader_epoch(), 10), Ack::Done);
     let all = ReadableBytes { log_end_bytes: 300, high_watermark_bytes: 300 };
-    assert_eq!(alone.progress(), all);
+    assert_eq!(alone.ends().bytes, all);
 }
 
 #[test]
@@ -168,10 +168,10 @@ fn high_watermark_waits_for_whole_isr() {
     let effects = leader.follower_fetched(&fetch(3, 6, 10), &brokers, 3).unwrap();
     assert!(effects.high_watermark_advanced);
     assert_eq!(leader.high_watermark(), 6);
-    assert_eq!(leader.progress().high_watermark_bytes, 0);
+    assert_eq!(leader.ends().bytes.high_watermark_bytes, 0);
     leader.follower_fetched(&fetch(3, 10, 10), &brokers, 4).unwrap();
     assert_eq!(leader.ack(leader.leader_epoch(), 10), Ack::Done);
-    assert_eq!(leader.progress().high_watermark_bytes, 500);
+    assert_eq!(leader.ends().bytes.high_watermark_bytes, 500);
 }
 
 #[test]
@@ -640,7 +640,9 @@ fn partition_is_idle_only_for_caught_up_isr_members() {
     assert!(!leader.is_idle_for(three, 0), "replica 3 must keep fetching to join the ISR");
     leader.appended(1, 100, 0);
     assert!(!leader.is_idle_for(two, 0));
-    assert!(!leader.is_idle_for(None, 0), "the high watermark is about to move");
+    assert!(leader.is_idle_for(None, 0), "consumers do not see the append yet");
+    leader.follower_fetched(&fetch(2, 1, 1), &brokers(&[1, 2]), 0).unwrap();
+    assert!(leader.is_idle_for(two, 1) && !leader.is_idle_for(None, 0));
 }
 
 #[test]
@@ -649,10 +651,10 @@ fn idle_partition_uses_last_fetch_time_of_session() {
     let now_ms = 2 * LAG;
     for (node, at_ms) in [(2, now_ms - SILENCE / 2), (3, now_ms - 2 * SILENCE)] {
         leader.follower_fetched(&fetch(node, 0, 0), &all, 0).unwrap();
-        leader.follower_fetched_idle((NodeId(node), BrokerEpoch(100)), at_ms);
+        leader.follower_fetched_idle((NodeId(node), BrokerEpoch(100)), 0, at_ms);
     }
     // A fetch with a stale broker epoch is ignored.
-    leader.follower_fetched_idle((NodeId(3), BrokerEpoch(99)), now_ms);
+    leader.follower_fetched_idle((NodeId(3), BrokerEpoch(99)), 0, now_ms);
     leader.appended(1, 100, now_ms);
     assert_eq!(isr_of(&leader.tick(&all, now_ms, 0).alter_partition.unwrap()), [1, 2]);
 }

@@ -1,16 +1,12 @@
 //! One session: its partitions in the order in which they are read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_quotas::Account;
 
 use super::{SessionId, SessionPosition, SessionRequest, SessionWatch};
 use crate::partition::UNKNOWN_OFFSET;
-
-/// Consecutive responses that must omit a partition before it may become idle. Going idle costs
-/// about as much as these reads, so a rarely written partition costs at most twice the optimum.
-pub const QUIET_RESPONSES: u8 = 3;
 
 /// One partition of a Fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +42,21 @@ pub struct ReadSummary {
     pub has_error: bool,
     /// Whether there is a diverging epoch or a preferred read replica to return.
     pub redirects: bool,
+    /// Whether the partition was read to its end, and reports its next change to the watch.
+    pub is_idle: bool,
+}
+
+/// An idle partition of a session, as its reader knows it.
+#[derive(Debug)]
+pub struct IdleEntry<'a, K> {
+    /// The position that the partition reports.
+    pub position: SessionPosition,
+    /// The partition.
+    pub key: &'a K,
+    /// The requested offset.
+    pub fetch_offset: i64,
+    /// The high watermark of the last response.
+    pub high_watermark: i64,
 }
 
 /// The state of one fetch session.
@@ -60,37 +71,33 @@ pub struct Session<K, W> {
     pub(super) watch: Arc<W>,
     /// Whether the next request must read all partitions, to authorize them again.
     pub(super) have_acls_changed: bool,
-    /// Partitions in read order. A partition that returned records moves to the end, for fairness
-    /// (KIP-227).
-    order: BTreeMap<SessionPosition, CachedPartition<K>>,
+    /// Indexed by position.
+    slots: Vec<Option<CachedPartition<K>>>,
+    /// The positions of empty slots.
+    free: Vec<SessionPosition>,
     positions: BTreeMap<K, SessionPosition>,
     /// The partitions that are read: all but the idle ones.
-    active: BTreeSet<SessionPosition>,
-    next_position: u64,
+    active: Vec<SessionPosition>,
+    last_rank: u64,
 }
 
 #[derive(Debug)]
 struct CachedPartition<K> {
     key: K,
     request: FetchPartition,
+    /// The read order. A partition that returned records moves to the end, for fairness (KIP-227).
+    rank: u64,
+    is_active: bool,
     sent_high_watermark: i64,
     sent_log_start_offset: i64,
     sent_removal_bound: i64,
-    /// Consecutive responses that omitted the partition.
-    quiet_responses: u8,
     /// Whether the partition was ever idle and so may hold the watch. A change report does not
     /// clear this, because it may be from an earlier idle period.
     was_idle: bool,
 }
 
-/// Whether a response includes a partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Inclusion {
-    Included,
-    Omitted,
-    /// Omitted often enough to become idle.
-    Quiet(SessionPosition),
-}
+/// Partitions to read, and their positions in the session.
+pub(super) type Planned<K> = (Vec<(K, FetchPartition)>, Vec<SessionPosition>);
 
 impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     pub(super) fn new(
@@ -109,10 +116,11 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
             last_used_ms: now_ms,
             watch: Arc::default(),
             have_acls_changed: false,
-            order: BTreeMap::new(),
+            slots: Vec::new(),
+            free: Vec::new(),
             positions: BTreeMap::new(),
-            active: BTreeSet::new(),
-            next_position: 0,
+            active: Vec::new(),
+            last_rank: 0,
         }
     }
 
@@ -124,20 +132,25 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     }
 
     pub(super) fn add(&mut self, key: &K, request: FetchPartition, result: &ReadSummary) {
-        self.put(key.clone(), request);
-        self.record_result(key, result);
+        let position = self.put(key, request);
+        // The partition does not report to this session's watch yet.
+        self.record_result(position, &ReadSummary { is_idle: false, ..*result });
     }
 
     pub(super) fn update(&mut self, request: &SessionRequest<K>) {
         for (key, partition) in &request.partitions {
-            self.put(key.clone(), *partition);
+            self.put(key, *partition);
         }
         let mut forgets_idle = false;
         for key in &request.forgotten {
             if let Some(position) = self.positions.remove(key) {
-                self.active.remove(&position);
-                forgets_idle |= self.order.remove(&position).is_some_and(|cached| cached.was_idle);
+                let cached = self.slots.get_mut(position.index()).and_then(Option::take);
+                forgets_idle |= cached.is_some_and(|cached| cached.was_idle);
+                self.free.push(position);
             }
+        }
+        if !request.forgotten.is_empty() {
+            self.retain_active();
         }
         if forgets_idle && self.follower {
             // The removed partition still holds the watch and must not see further fetches.
@@ -147,38 +160,48 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     }
 
     /// The partitions that are read, in order.
-    pub(super) fn plan(&self) -> Vec<(K, FetchPartition)> {
-        let active = self.active.iter().filter_map(|position| self.order.get(position));
-        active.map(|cached| (cached.key.clone(), cached.request)).collect()
+    pub(super) fn plan(&mut self) -> Planned<K> {
+        let Self { slots, active, .. } = self;
+        active.sort_unstable_by_key(|at| slots[at.index()].as_ref().map(|cached| cached.rank));
+        let cached = active.iter().filter_map(|at| slots[at.index()].as_ref());
+        let mut partitions = Vec::with_capacity(active.len());
+        partitions.extend(cached.map(|cached| (cached.key.clone(), cached.request)));
+        (partitions, active.clone())
     }
 
-    /// Activates and returns the idle partitions that have changed.
-    pub(super) fn activate_changed(&mut self) -> Vec<(K, FetchPartition)> {
-        let mut activated = Vec::new();
+    /// Activates the idle partitions that have changed, and passes them to `activated`.
+    pub(super) fn activate_changed(
+        &mut self,
+        mut activated: impl FnMut(&K, FetchPartition, SessionPosition),
+    ) {
         for position in self.watch.take_changed() {
-            // The partition may have moved or already be active.
-            let Some(cached) = self.order.get(&position) else { continue };
-            if self.active.insert(position) {
-                activated.push((cached.key.clone(), cached.request));
+            // A forgotten partition still reports its position, which may be empty or reused.
+            if let Some(cached) = self.activate(position) {
+                activated(&cached.key, cached.request, position);
             }
         }
-        activated
     }
 
     pub(super) fn activate_all(&mut self) {
-        self.active = self.order.keys().copied().collect();
-    }
-
-    pub(super) fn set_idle(&mut self, position: SessionPosition) {
-        if let Some(cached) = self.order.get_mut(&position) {
-            cached.was_idle = true;
-            self.active.remove(&position);
+        for position in 0..self.slots.len() as u64 {
+            self.activate(SessionPosition(position));
         }
     }
 
-    pub(super) fn record_result(&mut self, key: &K, result: &ReadSummary) -> Inclusion {
-        let Some(position) = self.positions.get(key).copied() else { return Inclusion::Omitted };
-        let Some(cached) = self.order.get_mut(&position) else { return Inclusion::Omitted };
+    /// Returns for each result whether the response includes its partition.
+    pub(super) fn record_results(
+        &mut self,
+        positions: &[SessionPosition],
+        results: &[ReadSummary],
+    ) -> Vec<bool> {
+        let results = positions.iter().zip(results);
+        let included = results.map(|(at, result)| self.record_result(*at, result)).collect();
+        self.retain_active();
+        included
+    }
+
+    fn record_result(&mut self, position: SessionPosition, result: &ReadSummary) -> bool {
+        let Some(Some(cached)) = self.slots.get_mut(position.index()) else { return false };
         let changed = cached.sent_high_watermark != result.high_watermark
             || cached.sent_log_start_offset != result.log_start_offset
             || cached.sent_removal_bound != result.removal_bound;
@@ -186,72 +209,91 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         cached.sent_log_start_offset = result.log_start_offset;
         // After an error, send the next successful result even if it is unchanged.
         cached.sent_high_watermark = if result.has_error { -1 } else { result.high_watermark };
-        if !(changed || result.has_records || result.has_error || result.redirects) {
-            cached.quiet_responses = cached.quiet_responses.saturating_add(1);
-            let is_quiet = cached.quiet_responses >= QUIET_RESPONSES;
-            return if is_quiet { Inclusion::Quiet(position) } else { Inclusion::Omitted };
-        }
-        cached.quiet_responses = 0;
         if result.has_records {
-            self.move_to_end(position);
+            self.last_rank += 1;
+            cached.rank = self.last_rank;
+        } else if result.is_idle {
+            (cached.was_idle, cached.is_active) = (true, false);
         }
-        Inclusion::Included
+        changed || result.has_records || result.has_error || result.redirects
+    }
+
+    /// The partitions that are not read.
+    pub fn idle(&self) -> impl Iterator<Item = IdleEntry<'_, K>> {
+        let cached = self.slots.iter().zip(0..).filter_map(|(slot, at)| Some((at, slot.as_ref()?)));
+        cached.filter(|(_, cached)| !cached.is_active).map(|(position, cached)| IdleEntry {
+            position: SessionPosition(position),
+            key: &cached.key,
+            fetch_offset: cached.request.fetch_offset,
+            high_watermark: cached.sent_high_watermark,
+        })
+    }
+
+    /// The watch that idle partitions report to.
+    pub fn watch(&self) -> &W {
+        &self.watch
+    }
+
+    /// Whether a follower opened the session.
+    pub fn is_follower(&self) -> bool {
+        self.follower
     }
 
     pub(super) fn len(&self) -> usize {
-        self.order.len()
+        self.positions.len()
     }
 
     pub(super) fn idle_len(&self) -> usize {
-        self.order.len() - self.active.len()
+        self.positions.len() - self.active.len()
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.order.is_empty()
+        self.positions.is_empty()
     }
 
-    fn put(&mut self, key: K, request: FetchPartition) {
-        if let Some(position) = self.positions.get(&key)
-            && let Some(cached) = self.order.get_mut(position)
-        {
+    fn put(&mut self, key: &K, request: FetchPartition) -> SessionPosition {
+        let position =
+            self.positions.get(key).copied().unwrap_or_else(|| self.insert(key, request));
+        if let Some(cached) = &mut self.slots[position.index()] {
             if cached.request.current_leader_epoch != request.current_leader_epoch {
                 // A follower resets the bound in each leader epoch.
                 cached.sent_removal_bound = UNKNOWN_OFFSET;
             }
             cached.request = request;
-            self.active.insert(*position);
-            return;
         }
-        let position = self.push_position();
-        self.positions.insert(key.clone(), position);
-        let (sent_high_watermark, sent_log_start_offset) = (-1, -1);
-        let cached = CachedPartition {
-            key,
-            request,
-            sent_high_watermark,
-            sent_log_start_offset,
-            sent_removal_bound: UNKNOWN_OFFSET,
-            quiet_responses: 0,
-            was_idle: false,
-        };
-        self.order.insert(position, cached);
-    }
-
-    fn move_to_end(&mut self, position: SessionPosition) {
-        let Some(cached) = self.order.remove(&position) else { return };
-        self.active.remove(&position);
-        let last = self.push_position();
-        if let Some(stored) = self.positions.get_mut(&cached.key) {
-            *stored = last;
-        }
-        self.order.insert(last, cached);
-    }
-
-    /// Allocates an active position at the end of the read order.
-    fn push_position(&mut self) -> SessionPosition {
-        let position = SessionPosition(self.next_position);
-        self.next_position += 1;
-        self.active.insert(position);
+        self.activate(position);
         position
+    }
+
+    fn insert(&mut self, key: &K, request: FetchPartition) -> SessionPosition {
+        let position = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            SessionPosition(self.slots.len() as u64 - 1)
+        });
+        self.last_rank += 1;
+        self.slots[position.index()] = Some(CachedPartition {
+            key: key.clone(),
+            request,
+            rank: self.last_rank,
+            is_active: false,
+            sent_high_watermark: -1,
+            sent_log_start_offset: -1,
+            sent_removal_bound: UNKNOWN_OFFSET,
+            was_idle: false,
+        });
+        self.positions.insert(key.clone(), position);
+        position
+    }
+
+    /// Returns the partition if it was idle.
+    fn activate(&mut self, position: SessionPosition) -> Option<&CachedPartition<K>> {
+        let cached = self.slots.get_mut(position.index())?.as_mut().filter(|it| !it.is_active)?;
+        cached.is_active = true;
+        self.active.push(position);
+        Some(cached)
+    }
+
+    fn retain_active(&mut self) {
+        self.active.retain(|at| self.slots[at.index()].as_ref().is_some_and(|it| it.is_active));
     }
 }

@@ -63,7 +63,12 @@ fn quiet() -> ReadSummary {
         has_records: false,
         has_error: false,
         redirects: false,
+        is_idle: false,
     }
+}
+
+fn idle() -> ReadSummary {
+    ReadSummary { is_idle: true, ..quiet() }
 }
 
 /// Opens a session over `keys` and returns its id (0 if rejected).
@@ -205,12 +210,11 @@ fn follower_evicts_consumer_but_not_vice_versa() {
 fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<SessionPosition>) {
     let id = open(cache, &[1, 2, 3], follower, 0);
     let mut positions = Vec::new();
-    for epoch in 1..=3 {
-        assert_eq!(positions, [], "no partition should be idle yet");
+    for (epoch, result) in [(1, quiet()), (2, quiet()), (3, idle())] {
+        assert_eq!(cache.idle_partitions(), 0);
         let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
-        let quiet = cache.respond(&plan, &[quiet(); 3], 0).unwrap().quiet;
-        positions = quiet.into_iter().map(|(_, position)| position).collect();
-        plan.set_idle(&positions);
+        cache.respond(&plan, &[result; 3], 0).unwrap();
+        positions = plan.positions;
     }
     assert_eq!(cache.idle_partitions(), 3);
     (id, positions)
@@ -222,6 +226,14 @@ fn keys(plan: &FetchPlan<Shared>) -> Vec<u32> {
 
 fn report(plan: &FetchPlan<Shared>, position: SessionPosition) {
     plan.watch.as_ref().unwrap().0.borrow_mut().push(position);
+}
+
+#[test]
+fn partition_is_not_idle_before_it_reports_to_the_session() {
+    let mut cache = Cache::new(1000, 0);
+    let plan = cache.plan(request(SessionId(0), 0, &[1]), 0).unwrap();
+    let id = cache.respond(&plan, &[idle()], 0).unwrap().session_id;
+    assert_eq!(keys(&cache.plan(request(id, 1, &[]), 0).unwrap()), [1]);
 }
 
 #[test]
@@ -251,7 +263,7 @@ fn superseded_request_does_not_consume_changes() {
     let mut second = cache.plan(request(id, 5, &[]), 0).unwrap();
     report(&first, positions[0]);
     assert_eq!(first.extend(), Err(SessionError::InvalidEpoch));
-    first.set_idle(&[positions[1]]);
+    assert_eq!(first.respond(&[idle()]), Err(SessionError::InvalidEpoch));
     second.extend().unwrap();
     assert_eq!(keys(&second), [2, 1]);
     assert_eq!(cache.idle_partitions(), 1);
@@ -266,6 +278,11 @@ fn ignores_changes_to_forgotten_partition() {
     report(&plan, positions[0]);
     plan.extend().unwrap();
     assert_eq!((keys(&plan), cache.idle_partitions()), (vec![], 2));
+    let mut plan = cache.plan(request(id, 5, &[9]), 0).unwrap();
+    assert_eq!(plan.positions, positions[..1], "the position is reused");
+    report(&plan, positions[0]);
+    plan.extend().unwrap();
+    assert_eq!(keys(&plan), [9]);
 }
 
 #[test]
@@ -294,7 +311,7 @@ fn late_change_report_does_not_prevent_watch_replacement() {
     let (id, positions) = idle_session(&mut cache, true);
     let old_plan = cache.plan(request(id, 4, &[1]), 0).unwrap();
     report(&old_plan, positions[0]);
-    old_plan.set_idle(&positions[..1]);
+    old_plan.respond(&[idle()]).unwrap();
     cache.plan(request(id, 5, &[]), 0).unwrap();
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 6, &[]) }, 0).unwrap();
     assert!(!Arc::ptr_eq(&old_plan.watch.unwrap(), &plan.watch.unwrap()));

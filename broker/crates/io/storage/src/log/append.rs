@@ -105,7 +105,8 @@ impl Log {
                 payload: &batch.bytes()[HEADER_LEN..],
             })
             .collect();
-        let (mut rest, mut total, floor) = (appending.as_slice(), None, self.config().epoch_floor);
+        let (mut rest, mut total, floor) =
+            (appending.as_slice(), None, self.config.load().epoch_floor);
         while !rest.is_empty() {
             let count = count_in_next_segment(&self.view.lock().unpoisoned(), rest);
             let (part, later) = rest.split_at(count_until_reset(&rest[..count], floor));
@@ -186,7 +187,8 @@ impl Log {
             return Err(AppendError::Offline);
         }
         self.touch();
-        let config = self.config();
+        // Borrowed, since most logs share the config and its reference count.
+        let config = self.config.load();
         let rolled_at_floor = match config.epoch_floor.zip(batches.first()) {
             Some((floor, first)) => self.cross_floor(writer, first, floor, now_ms)?,
             None => false,

@@ -37,6 +37,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
+use arc_swap::ArcSwap;
 use barnabas_bugs::{Unpoisoned, invariant};
 use barnabas_disk::DiskMutex;
 use barnabas_wire::Uuid;
@@ -84,7 +85,7 @@ pub struct Log {
     flushing: Mutex<()>,
     /// Held by every mutation.
     writer: DiskMutex<Writer>,
-    config: Mutex<Arc<LogConfig>>,
+    config: ArcSwap<LogConfig>,
     epochs: DiskMutex<Epochs>,
     producers: Mutex<Producers>,
     view: Mutex<View>,
@@ -161,14 +162,14 @@ impl Log {
     /// The current configuration.
     #[must_use]
     pub fn config(&self) -> Arc<LogConfig> {
-        Arc::clone(&self.config.lock().unpoisoned())
+        self.config.load_full()
     }
 
     /// Replaces the configuration, effective from the next append or retention run.
     pub fn set_config(&self, config: impl Into<Arc<LogConfig>>) {
         let config: Arc<LogConfig> = config.into();
         let is_tiered = config.is_tiered;
-        let old = std::mem::replace(&mut *self.config.lock().unpoisoned(), config);
+        let old = self.config.swap(config);
         if old.is_tiered != is_tiered {
             // Disabling tiered storage deletes the remote segments.
             self.forget_uploaded();

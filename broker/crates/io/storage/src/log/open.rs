@@ -74,7 +74,7 @@ impl Log {
                 ..Writer::default()
             }),
             flushing: Mutex::new(()),
-            config: Mutex::new(Arc::new(options.config)),
+            config: arc_swap::ArcSwap::from_pointee(options.config),
             epochs: DiskMutex::new(Epochs {
                 cache: opened.epochs,
                 outdated_from: opened.epochs_outdated_from.unwrap_or(UP_TO_DATE),

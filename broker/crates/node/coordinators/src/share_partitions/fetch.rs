@@ -4,7 +4,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use barnabas_partitions::{PartitionError, Prefetch, ReadParams, ReadResult, Reader};
-use barnabas_replication::{FetchBound, WaitingFetch};
 use barnabas_shares::{AcquireMode, AcquireRequest, Acquired, TopicPartition};
 use barnabas_storage::FileRange;
 use barnabas_wire::ErrorCode;
@@ -318,17 +317,13 @@ impl SharePartitions {
             let (Ok(leading), PartitionRead::Records(_, read)) = (leading, result) else {
                 return None;
             };
-            Some(WaitingFetch {
-                partition: Arc::clone(&leading.replica),
-                bound: FetchBound::HighWatermark,
-                available: result.bytes() as u64,
-                max_bytes: request.max_bytes as u64,
-                seen: read.progress,
-            })
+            Some((&*leading.replica, &**read))
         });
+        let reads: Vec<_> = waits.collect();
         let unlocks = led.iter().flatten().filter_map(|leading| leading.next_deadline());
         let until_ms = unlocks.fold(request.deadline_ms, i64::min);
-        let min_bytes = request.awaited_bytes();
+        let found: usize = results.iter().map(PartitionRead::bytes).sum();
+        let missing_bytes = request.awaited_bytes().saturating_sub(found as u64);
         let waiters = &self.partitions.waiters;
         let mut downloads = Vec::new();
         for result in results {
@@ -339,7 +334,7 @@ impl SharePartitions {
         tokio::select! {
             biased;
             () = any(changes) => {}
-            () = waiters.fetch(waits.collect(), min_bytes, until_ms, true) => {}
+            () = waiters.committed(reads, missing_bytes, until_ms) => {}
             () = any(downloads) => {}
         }
     }

@@ -30,7 +30,7 @@ async fn filled(disk: &SimDisk) -> Arc<Replica> {
     apply(&partitions, DIR_ID, &[2, 1]).await;
     let replica = partitions.get(&KEY).unwrap();
     (0..40).for_each(|_| append(&replica));
-    let _ = replica.core().appended(40, 40_000, 0);
+    let _ = replica.core_mut().appended(40, 40_000, 0);
     replica
 }
 

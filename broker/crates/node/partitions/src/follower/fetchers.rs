@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_replication::{Backoff, FetchPosition, Fetcher, FetcherScale};
-use barnabas_runtime::{DiskMutex, Unpoisoned};
+use barnabas_runtime::{DiskMutex, Unpoisoned, machine};
 use barnabas_wire::Uuid;
 use tokio::sync::{Notify, Semaphore};
 
@@ -87,7 +87,11 @@ impl Fetchers {
         };
         Self {
             backoff: Backoff { first_ms: BACKOFF_FIRST_MS, longest_ms },
-            initial_scale: FetcherScale::new(settings.fetch_max_bytes, settings.response_max_bytes),
+            initial_scale: FetcherScale::new(
+                settings.fetch_max_bytes,
+                settings.response_max_bytes,
+                machine::cores(),
+            ),
             state: DiskMutex::new(state),
             started: Notify::new(),
             skips_uploaded: AtomicBool::new(true),

@@ -72,7 +72,7 @@ impl Replica {
         }
         let (leader_epoch, log_start) = (core.leader_epoch().0, self.log.start_offset());
         let is_ready = leader_epoch >= epoch_floor && self.check_history(&core).is_ok();
-        let progress = core.progress();
+        let progress = core.ends().bytes;
         let unreplicated = progress.log_end_bytes.saturating_sub(progress.high_watermark_bytes);
         // The byte counters still include truncated records.
         let keeps_up =
@@ -132,18 +132,13 @@ impl Replica {
         if stored.is_err() {
             self.log.drop_empty_epoch();
         }
-        let mut core = self.lock_and_notify();
-        let mut has_advanced = false;
+        let mut core = self.core_mut();
         // A failed append may have stored its first batches.
         if self.log.end_offset() > core.end_offset() {
-            has_advanced =
-                core.appended(self.log.end_offset(), length as u64, clock.monotonic_ms());
-            self.log.set_high_watermark(core.high_watermark());
+            core.appended(self.log.end_offset(), length as u64, clock.monotonic_ms());
         }
-        let progress = core.progress();
-        drop(core);
-        drop(appending);
-        waiters.progressed(self, progress, has_advanced);
+        drop((core, appending));
+        waiters.mark_lagging(self);
         match stored {
             Ok(_) => rejected,
             Err(PartitionError::Append(
@@ -183,7 +178,7 @@ impl Replica {
             core.log_start_moved(self.log.start_offset());
             core.synced(self.log.recovery_point(), clock.monotonic_ms());
             drop(core);
-            self.interrupt_waits();
+            self.interrupt_produces();
             waiters.mark_lagging(self);
             skipped
         };

@@ -44,7 +44,7 @@ impl Replica {
         let is_comparable = |it: &BatchHeader| it.base_offset <= offset && it.records_count > 0;
         let local = self.read_header(offset)?.filter(is_comparable);
         if local.zip(leader_batch.filter(is_comparable)).is_none_or(|(a, b)| a.is_same_batch(&b)) {
-            self.core().set_log_verified();
+            self.core_mut().set_log_verified();
         } else {
             self.truncate_to(self.earlier_batch_end(offset)?, clock)?;
         }
@@ -171,8 +171,7 @@ mod tests {
                 log_start_offset,
                 removal_bound: -1,
             };
-            let (clock, waiters) = (self.partitions.clock().as_ref(), &self.partitions.waiters);
-            self.replica.append_replicated(&sent, clock, waiters).unwrap();
+            self.replica.append_replicated(&sent, self.partitions.clock().as_ref()).unwrap();
         }
 
         /// Returns the next fetch offset and the log end.

@@ -83,9 +83,8 @@ impl Replica {
         let is_committed = core.leads_since(LeaderEpoch(leader_epoch))
             && is_agreed
             && core.committed_offset(self.log.start_offset()) >= end;
-        let progress = core.progress();
         drop(core);
-        waiters.progressed(self, progress, is_committed);
+        waiters.mark_lagging(self);
         Ok(offset.filter(|_| is_committed).map(|offset| Cutover {
             partition: self.key.partition,
             offset,
@@ -220,12 +219,8 @@ impl Replica {
             || self.log.append_as_leader(&batches, leader_epoch, Origin::Replication, now_ms);
         let appended = self.run_append(&dir, append).map_err(PartitionError::from);
         let info = *appended.inspect_err(|error| self.handle_error(error))?.info();
-        let mut core = self.core();
-        self.appended(&mut core, &info, clock.monotonic_ms())?;
-        self.log.set_high_watermark(core.high_watermark());
-        drop(core);
+        self.appended(&mut self.lock_and_notify(), &info, clock.monotonic_ms())?;
         self.after_append(&info, &self.settings.load());
-        self.on_epoch_bump();
         Ok(())
     }
 }

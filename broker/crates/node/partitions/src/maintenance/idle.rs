@@ -21,11 +21,7 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
     for replica in logs.iter().filter(|replica| !replica.log.is_deleted()) {
         let synced = replica.log.flush_all().and_then(|()| replica.log.release());
         match synced {
-            Ok(()) => {
-                if let Some(progress) = replica.synced(partitions.clock().monotonic_ms()) {
-                    partitions.waiters.progressed(replica, progress, true);
-                }
-            }
+            Ok(()) => replica.synced(partitions.clock().monotonic_ms()),
             // Deleted meanwhile.
             Err(_) if replica.log.is_deleted() => {}
             Err(error) => {

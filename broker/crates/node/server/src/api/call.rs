@@ -53,6 +53,9 @@ pub(super) enum BadRequest {
     /// A client on the inter-broker listener exceeds a per-address limit.
     #[error(transparent)]
     Rejected(#[from] ConnectionRejection),
+    /// The response needs the CPU pool.
+    #[error(transparent)]
+    Busy(#[from] barnabas_runtime::cpu::Unavailable),
     /// The broker may be unable to apply the leader changes that followed its fencing.
     #[error("this broker is fenced and an append is stalled; check the volumes of log.dirs")]
     Hung,
@@ -134,7 +137,7 @@ impl Call {
         reply: Reply<M>,
     ) -> Result<CompletedRequest, BadRequest> {
         let RequestContext { key, correlation_id, .. } = self.context;
-        let Reply { message, files, throttle, hang_up } = reply;
+        let Reply { message, files, expected_bytes, throttle, hang_up } = reply;
         let mut throttle = throttle.unwrap_or_else(|| self.charge());
         let (outgoing, errors) = match message {
             None => (None, ErrorCounts::default()),
@@ -144,8 +147,13 @@ impl Call {
                 throttle = throttle.max(Duration::from_millis(given_ms.into()));
                 let ms = i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX);
                 message.set_throttle_time_ms(ms);
-                let (frame, errors) =
-                    encode_counted_response(key, version, correlation_id, &message)?;
+                let (frame, errors) = encode_counted_response(
+                    key,
+                    version,
+                    correlation_id,
+                    &message,
+                    expected_bytes,
+                )?;
                 (Some(Outgoing { frame, files }), errors)
             }
         };

@@ -14,6 +14,7 @@ use super::user_controller::{NotControllerFlag, UserController};
 use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, Usage};
 use crate::audit::AuditContext;
 use crate::controller_link::{ControllerHandle, ControllerScope};
+use crate::failover::Client;
 use crate::fetch_sessions::ConnectionFetches;
 use crate::node::{Node, Security};
 
@@ -28,9 +29,16 @@ pub(super) struct ConnectionState {
     has_unacknowledged_records: AtomicBool,
     rejects_produce: AtomicBool,
     rejected_bytes: AtomicUsize,
+    /// Set by the first request after the client has named its software.
+    failover: OnceLock<Option<Arc<Client>>>,
 }
 
 impl ConnectionState {
+    /// The connection's failover state, if the client is librdkafka.
+    pub(super) fn failover_client(&self) -> Option<&Arc<Client>> {
+        self.failover.get()?.as_ref()
+    }
+
     /// See [`RequestContext::reject_successors`].
     pub(super) fn rejects_produce(&self) -> bool {
         self.rejects_produce.load(Ordering::Relaxed)
@@ -221,6 +229,22 @@ impl RequestContext {
     pub(super) fn produce_backoff(&self) -> Option<Duration> {
         let (tenants, now_ms) = (&self.node.security.tenants, self.node.clock.monotonic_ms());
         self.state.quotas.produce_backoff(tenants, &self.principal, now_ms)
+    }
+
+    /// Tells the failover state of the request. ApiVersions cannot create that state, because it
+    /// may precede authentication.
+    pub(super) fn track_for_failover(&self) {
+        if self.connection.software.get().is_some()
+            && self.connection.role == ListenerRole::Broker
+            && let Some(client) =
+                self.state.failover.get_or_init(|| self.node.failover.connect(&self.connection))
+        {
+            client.sent(self.key);
+        }
+    }
+
+    pub(super) fn failover_client(&self) -> Option<&Client> {
+        self.state.failover_client().map(Arc::as_ref)
     }
 
     pub(super) fn fetch_state(&self) -> &ConnectionFetches {

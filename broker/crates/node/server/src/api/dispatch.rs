@@ -40,6 +40,7 @@ pub(super) fn start(
     }
     let mut call = open(node, connection, principal, Arc::clone(state), frame)?;
     call.context.admit()?;
+    call.context.track_for_failover();
     restore_gate::check_request(&call.context)?;
     if call.charge_early() {
         // The request runs at once, but its successors stay unread until it mutes the connection.

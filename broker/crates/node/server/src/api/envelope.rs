@@ -97,6 +97,7 @@ fn to_error_code(error: &BadRequest) -> ErrorCode {
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
         BadRequest::Encode(_)
         | BadRequest::Rejected(_)
+        | BadRequest::Busy(_)
         | BadRequest::Hung
         | BadRequest::Restoring => ErrorCode::UNKNOWN_SERVER_ERROR,
     }

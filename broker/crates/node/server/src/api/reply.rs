@@ -12,6 +12,8 @@ pub struct Reply<M> {
     pub message: Option<M>,
     /// File slices for the response's external records, in order.
     pub files: Vec<External>,
+    /// The estimated size of the encoded response without `files`; 0 if it is not known.
+    pub expected_bytes: usize,
     /// The throttle time, if the handler has charged the request. Otherwise the request is charged
     /// when the response is encoded.
     pub throttle: Option<Duration>,
@@ -23,12 +25,12 @@ pub struct Reply<M> {
 impl<M> Reply<M> {
     /// Creates a reply from a response and the file slices of its external records.
     pub fn new(message: M, files: Vec<External>) -> Self {
-        Self { message: Some(message), files, throttle: None, hang_up: false }
+        Self { message: Some(message), files, expected_bytes: 0, throttle: None, hang_up: false }
     }
 
     /// No response.
     pub fn silent(hang_up: bool) -> Self {
-        Self { message: None, files: Vec::new(), throttle: None, hang_up }
+        Self { message: None, files: Vec::new(), expected_bytes: 0, throttle: None, hang_up }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_http_api::ConnectionMeter;
@@ -167,6 +168,9 @@ impl Drop for ClientSession {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
         self.node.coordinators.share_partitions.close_connection((Arc::clone(listener), *peer));
+        if let Some(client) = self.state.failover_client() {
+            self.node.failover.disconnect(&self.connection, client);
+        }
         if let Some(member) = self.principal().map(|it| it.with_tenant(self.tenant())) {
             let (busy, now_ms) = (self.connection.busy.take(), self.node.clock.monotonic_ms());
             self.node.security.tenants.charge_time(&member, busy, now_ms);
@@ -232,6 +236,10 @@ impl Session for ClientSession {
 
     fn half_closes(&self) -> bool {
         self.state.rejects_produce()
+    }
+
+    fn poll_recalled(&self, cx: &mut Context<'_>) -> Poll<()> {
+        self.state.failover_client().map_or(Poll::Pending, |client| client.poll_recalled(cx))
     }
 
     fn is_delegated(&self) -> bool {

@@ -1,7 +1,7 @@
 //! The routing table.
 
 use barnabas_wire::ApiKey;
-use barnabas_wire::api::EnvelopeRequest;
+use barnabas_wire::api::{EnvelopeRequest, MetadataRequest};
 
 use super::route::{Route, component, forwarded, route};
 use super::{
@@ -14,7 +14,9 @@ pub const ROUTES: &[Route] = &[
     route!(ProduceRequest, data::produce::handle, node),
     route!(FetchRequest, data::fetch::handle, node),
     route!(ListOffsetsRequest, data::list_offsets::handle, cluster, replicas),
-    route!(MetadataRequest, cluster::metadata::handle, cluster, coordinators),
+    Route::new::<MetadataRequest>(|call| {
+        Box::pin(async { Ok(cluster::metadata::serve(call).await?) })
+    }),
     route!(OffsetCommitRequest, groups::offset_commit::handle, cluster, coordinators),
     route!(OffsetFetchRequest, groups::offset_fetch::handle, cluster, coordinators),
     route!(FindCoordinatorRequest, groups::find_coordinator::handle, node),

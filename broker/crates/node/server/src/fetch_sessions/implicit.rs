@@ -8,12 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use barnabas_partitions::{ReadResult, Replica, Watch};
-use barnabas_replication::{
-    FetchPartition, QUIET_RESPONSES, SESSION_PARTITIONS_MAX, SessionPosition, SessionWatch,
-};
+use barnabas_replication::{FetchPartition, SESSION_PARTITIONS_MAX, SessionPosition, SessionWatch};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{SessionKey, SessionPlan, TopicRef};
+use super::{SessionKey, SessionPlan, TopicRef, UNTRACKED};
 
 /// Smaller requests gain too little to be worth a permit.
 const PARTITIONS_MIN: usize = 8;
@@ -40,7 +38,6 @@ struct Slot {
     key: SessionKey,
     requested: FetchPartition,
     idle: Option<IdlePartition>,
-    quiet_responses: u8,
     /// The slot that last followed this one. Saves a search, even if the client rotates its list.
     next: usize,
     /// The index in `listed`, if the entry there refers back to this slot.
@@ -107,14 +104,14 @@ impl ImplicitSession {
         for partitions in requested.chunk_by(|a, b| a.0.topic == b.0.topic) {
             let mut authorized = None;
             for (key, requested) in partitions {
-                if let Some(position) = self.find(key, previous) {
-                    previous = position;
-                    // A repeated entry is read, because a change activates only one.
-                    let is_repeated = self.is_skipped(position);
+                let found = self.find(key, previous);
+                previous = found.unwrap_or(previous);
+                // A repeated entry is read, because a change activates only one.
+                let found = found.filter(|position| !self.is_skipped(*position));
+                if let Some(position) = found {
                     let slot = &mut self.slots[position];
                     if slot.idle.is_some()
                         && slot.requested == *requested
-                        && !is_repeated
                         && *authorized.get_or_insert_with(|| is_authorized(&key.topic))
                     {
                         slot.listed_at = self.listed.len();
@@ -124,6 +121,7 @@ impl ImplicitSession {
                 }
                 self.listed.push(Source::Plan(plan.partitions.len()));
                 plan.partitions.push((key.clone(), *requested));
+                plan.positions.push(found.map_or(UNTRACKED, |it| SessionPosition(it as u64)));
             }
         }
         plan.watch = Some(Arc::clone(&self.watch));
@@ -132,46 +130,42 @@ impl ImplicitSession {
 
     /// Appends the request's idle partitions that have changed to `plan`.
     pub(crate) fn extend(&mut self, plan: &mut SessionPlan) {
-        for SessionPosition(position) in self.watch.take_changed() {
-            let is_skipped = self.is_skipped(position as usize);
-            let slot = &mut self.slots[position as usize];
-            (slot.idle, slot.quiet_responses) = (None, 0);
+        for position in self.watch.take_changed().into_iter().filter(|it| *it != UNTRACKED) {
+            let is_skipped = self.is_skipped(position.0 as usize);
+            let slot = &mut self.slots[position.0 as usize];
+            slot.idle = None;
             if is_skipped {
                 self.listed[slot.listed_at] = Source::Plan(plan.partitions.len());
                 plan.partitions.push((slot.key.clone(), slot.requested));
+                plan.positions.push(position);
             }
         }
         plan.has_idle = plan.partitions.len() < self.listed.len();
     }
 
-    /// Records a partition's result. One that stays at the log end makes the partition idle.
+    /// Records a partition's result. A new partition can be idle from its next request on.
     pub(crate) fn record(
         &mut self,
         (key, requested): &(SessionKey, FetchPartition),
         replica: &Arc<Replica>,
         read: &ReadResult,
+        is_idle: bool,
     ) {
-        let end_offset = read.end_offset;
-        // A lower last stable offset can advance without a report to the watch.
-        let is_at_end =
-            requested.fetch_offset == end_offset && read.last_stable_offset == end_offset;
-        if !is_at_end || read.diverging.is_some() || read.preferred.is_some() {
+        // Any change that made records readable at an idle offset is reported to the watch.
+        if read.range.is_some() {
             return;
         }
         let Some(position) = self.find_or_add(key, requested) else { return };
-        if self.is_skipped(position) {
-            return;
-        }
-        let slot = &mut self.slots[position];
-        if slot.requested != *requested {
-            (slot.requested, slot.idle, slot.quiet_responses) = (*requested, None, 0);
-        }
-        slot.quiet_responses = slot.quiet_responses.saturating_add(1);
-        if slot.quiet_responses >= QUIET_RESPONSES
-            && replica.watch(&self.watch, SessionPosition(position as u64), None, end_offset, read)
-        {
-            let (replica, log_start_offset) = (Arc::downgrade(replica), read.log_start_offset);
-            slot.idle = Some(IdlePartition { replica, end_offset, log_start_offset });
+        if !self.is_skipped(position) {
+            let slot = &mut self.slots[position];
+            slot.requested = *requested;
+            // A lower last stable offset can advance without a report to the watch.
+            let is_idle = is_idle && read.last_stable_offset == read.high_watermark;
+            slot.idle = is_idle.then(|| IdlePartition {
+                replica: Arc::downgrade(replica),
+                end_offset: read.high_watermark,
+                log_start_offset: read.log_start_offset,
+            });
         }
     }
 
@@ -211,7 +205,6 @@ impl ImplicitSession {
             key: key.clone(),
             requested: *requested,
             idle: None,
-            quiet_responses: 0,
             next: position + 1,
             listed_at: 0,
         });

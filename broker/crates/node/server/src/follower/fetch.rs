@@ -7,8 +7,8 @@ use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError};
 use barnabas_partitions::follower::FetchSource;
 use barnabas_partitions::{PartitionError, PartitionKey, Replica, Replicated};
 use barnabas_replication::{
-    FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch, Partition,
-    PartitionFetchOutcome, SessionFailure,
+    FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch, NodeId,
+    Partition, PartitionFetchOutcome, SessionFailure,
 };
 use barnabas_storage::{AppendError, EpochEnd};
 use barnabas_wire::api::fetch::{
@@ -69,7 +69,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
     let mut timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
     let (mut holds, mut stall) = (ThrottledPartitions::default(), Stall::default());
     let mut epochs = node.cluster.broker_epoch.subscribe();
-    let mut epoch = *epochs.borrow_and_update();
+    let (mut epoch, mut was_working) = (*epochs.borrow_and_update(), false);
     loop {
         // Borrowing takes a lock that all fetchers share.
         if epochs.has_changed().unwrap_or(false) {
@@ -94,11 +94,15 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
         let limit = Duration::from_millis((wait_ms + timeout.ms()).unsigned_abs());
         let sent = send(&node, &source, &mut leader, request, limit).await;
         let now_ms = node.clock.monotonic_ms();
+        if was_working && sent.has_broken() {
+            node.failover.connection_broke(source.broker);
+        }
+        was_working = !matches!(sent, SendOutcome::Failed(_));
         match sent {
             SendOutcome::Responded(response) => {
                 timeout.succeeded(now_ms - sent_ms - wait_ms);
                 stall.end();
-                let bytes = handle_response(&node, &source, response, &mut stall);
+                let bytes = handle_response(&node, &source, response, &mut stall, now_ms);
                 let early_ms = node.replicas.replication.fetch_interval_ms - (now_ms - sent_ms);
                 if early_ms > 0 && bytes < UNPACED_BYTES {
                     // The timer rounds up to the next millisecond.
@@ -107,17 +111,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
             }
             SendOutcome::Superseded => leader = None,
             SendOutcome::Failed(error) => {
-                let broker = source.broker;
-                match stall.failed(sent_ms, now_ms) {
-                    Some(stalled_ms) => {
-                        tracing::warn!(broker, stalled_ms, %error, "cannot fetch from a leader");
-                    }
-                    None => tracing::debug!(broker, %error, "cannot fetch from a leader"),
-                }
-                source.core().session_failed(error.session_failure(), now_ms);
-                if source.index > 0 && source.scale(|scale| scale.back_off(now_ms)).is_some() {
-                    node.replicas.fetchers.rebalance(&node.replicas.partitions, &source);
-                }
+                report_failure(&node, &source, &error, stall.failed(sent_ms, now_ms), now_ms);
                 match error {
                     // A slow connection setup continues on this connection.
                     FetchError::Peer(PeerError::Timeout(_)) | FetchError::Rejected(_) => {}
@@ -126,6 +120,32 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
                 }
             }
         }
+    }
+}
+
+fn report_failure(
+    node: &Node,
+    source: &FetchSource,
+    error: &FetchError,
+    stalled_ms: Option<i64>,
+    now_ms: i64,
+) {
+    let broker = source.broker;
+    match stalled_ms {
+        Some(stalled_ms) => {
+            tracing::warn!(broker, stalled_ms, %error, "cannot fetch from a leader");
+        }
+        None => tracing::debug!(broker, %error, "cannot fetch from a leader"),
+    }
+    source.core().session_failed(error.session_failure(), now_ms);
+    if source.index > 0 && source.scale(|scale| scale.back_off(now_ms)).is_some() {
+        node.replicas.fetchers.rebalance(&node.replicas.partitions, source);
+    }
+}
+
+impl SendOutcome {
+    fn has_broken(&self) -> bool {
+        matches!(self, Self::Failed(FetchError::Peer(it)) if !matches!(it, PeerError::Timeout(_)))
     }
 }
 
@@ -301,6 +321,7 @@ fn handle_response(
     source: &Arc<FetchSource>,
     response: FetchResponse,
     stall: &mut Stall,
+    received_ms: i64,
 ) -> usize {
     let partitions = with_records(&response).count();
     let bytes: usize = with_records(&response).map(|(_, bytes)| bytes).sum();
@@ -315,7 +336,11 @@ fn handle_response(
         handle_partitions(node, source, response, stall);
     }
     let now_ms = node.clock.monotonic_ms();
-    if source.scale(|scale| scale.record(source.index, partitions, bytes, now_ms)) == Some(true) {
+    let must_rebalance = source.scale(|scale| {
+        scale.record_busy(partitions, now_ms - received_ms, now_ms);
+        scale.record(source.index, partitions, bytes, now_ms)
+    });
+    if must_rebalance == Some(true) {
         node.replicas.fetchers.rebalance(&node.replicas.partitions, source);
     }
     bytes
@@ -404,11 +429,11 @@ fn store(
         log_start_offset: data.log_start_offset,
         removal_bound: data.removal_bound,
     };
-    match replica.append_replicated(&sent, node.clock.as_ref(), &node.replicas.partitions.waiters) {
+    match replica.append_replicated(&sent, node.clock.as_ref()) {
         Ok((position, bytes)) => {
             node.monitoring.metrics.replicas.bytes_in.inc_by(bytes);
-            if bytes > 0 && node.cluster.is_being_added(&replica.key, node.cluster.identity.node_id)
-            {
+            let local_id = NodeId(node.cluster.identity.node_id);
+            if bytes > 0 && replica.inspect(|core| core.is_adding(local_id)) {
                 node.monitoring.metrics.replicas.reassigned_in.inc_by(bytes);
             }
             let mut core = source.core();

@@ -7,7 +7,6 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use barnabas_client::Peers;
 use barnabas_metadata::{Image, LiveConfig};
-use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Clock;
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::ErrorCode;
@@ -89,14 +88,6 @@ impl ClusterState {
     /// This node's effective configs under `image`.
     pub(crate) fn config(&self, image: &Image) -> LiveConfig {
         self.static_config.with_image(self.identity.node_id, image)
-    }
-
-    /// Whether an ongoing reassignment is adding a replica of the partition to `broker`.
-    pub(crate) fn is_being_added(&self, key: &PartitionKey, broker: i32) -> bool {
-        let image = self.image.load();
-        let topic = image.topics.by_id(key.topic);
-        let partition = topic.and_then(|topic| topic.partition(key.partition));
-        partition.is_some_and(|partition| partition.adding_replicas.contains(&broker))
     }
 
     /// Creates internal topics, exempt from quotas. See [`AutoTopicCreator::create`].

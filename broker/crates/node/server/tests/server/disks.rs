@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::{
-    DirectoryFailure, MoveError, PartitionError, Produced, ReadKind, ReadParams, ReadResult,
-    Replica, Watch,
+    DirectoryFailure, Interest, MoveError, PartitionError, Produced, ReadKind, ReadParams,
+    ReadResult, Replica, Watch,
 };
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::SessionPosition;
@@ -92,9 +92,10 @@ impl DiskBroker {
     }
 
     /// Registers a watch at the end of the partition, as an idle reader does.
-    fn watch(replica: &Replica) -> Arc<Watch> {
-        let (watch, read) = (Arc::default(), Self::read(replica).unwrap());
-        assert!(replica.watch(&watch, SessionPosition::default(), None, read.end_offset, &read));
+    fn watch(replica: &Replica) -> Watch {
+        let (watch, read) = (Watch::default(), Self::read(replica).unwrap());
+        let interest = Interest { idle_offset: Some(read.end_offset), ..Interest::COMMITTED };
+        assert!(replica.watch(&watch, interest, &read));
         watch
     }
 
@@ -142,7 +143,7 @@ async fn directory_failure_wakes_idle_readers() {
     let watch = DiskBroker::watch(&all[0]);
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
-    tokio::time::timeout(TIMEOUT, watch.changed()).await.unwrap();
+    crate::support::until("a report", async || watch.has_changed(SessionPosition::default())).await;
     assert_eq!(code(DiskBroker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
     broker.disk.heal();
     broker.stop().await;
@@ -158,7 +159,7 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
     broker.fail("write", "leader-epoch-checkpoint");
     assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
     assert_eq!(replica.log.start_offset(), 1);
-    tokio::time::timeout(TIMEOUT, watch.changed()).await.unwrap();
+    crate::support::until("a report", async || watch.has_changed(SessionPosition::default())).await;
     broker.disk.heal();
     broker.stop().await;
 }

@@ -6,4 +6,5 @@ mod consumers;
 mod failover;
 mod followers;
 mod idle;
+mod librdkafka;
 mod transactions;

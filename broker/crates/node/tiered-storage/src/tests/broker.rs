@@ -189,7 +189,7 @@ impl Broker {
                 log_start_offset: 0,
                 removal_bound: 0,
             };
-            replica.append_replicated(&sent, clock, &self.partitions.waiters).unwrap();
+            replica.append_replicated(&sent, clock).unwrap();
         }
     }
 

@@ -64,6 +64,7 @@ const PRECONDITIONS: &[Precondition] = &[
             Bug::IgnoreBrokerEpochs,
             Bug::IgnoreMinIsr,
             Bug::IgnorePartitionEpochs,
+            Bug::LoseWakeUp,
             Bug::MarkWithoutReplicas,
             Bug::ReadUncommitted,
             Bug::ShowPastMetadata,

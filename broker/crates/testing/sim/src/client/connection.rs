@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_security::sasl::SaslCredentials;
-use barnabas_wire::api::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use barnabas_wire::api::{ApiVersionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 use barnabas_wire::{
     Decoder, ErrorCode, Message, Request, ResponseHeader, SecretBytes, encode_request,
 };
@@ -22,8 +22,8 @@ use crate::network::{HostNetwork, SimStream};
 
 /// Connection timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Timeout of each SASL request.
-const SASL_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout of each request that sets up the connection.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
 /// Maximum size of a valid response frame.
@@ -81,14 +81,14 @@ impl Connection {
     ) -> Result<bool, NoResponse> {
         let mechanism = login.mechanism.name().to_owned();
         let request = SaslHandshakeRequest { mechanism };
-        let handshake = self.call(HANDSHAKE_VERSION, &request, SASL_TIMEOUT).await?;
+        let handshake = self.call(HANDSHAKE_VERSION, &request, SETUP_TIMEOUT).await?;
         if handshake.error_code != ErrorCode::NONE {
             return Err(NoResponse);
         }
         let (mut message, mut proof) = login.begin(nonce);
         loop {
             let request = SaslAuthenticateRequest { auth_bytes: SecretBytes(message.into()) };
-            let response = self.call(AUTHENTICATE_VERSION, &request, SASL_TIMEOUT).await?;
+            let response = self.call(AUTHENTICATE_VERSION, &request, SETUP_TIMEOUT).await?;
             match response.error_code {
                 ErrorCode::NONE => {}
                 ErrorCode::SASL_AUTHENTICATION_FAILED => return Ok(false),
@@ -99,6 +99,16 @@ impl Connection {
                 None => return Ok(true),
             }
         }
+    }
+
+    /// Names the client's software.
+    pub(super) async fn announce(&self, name: &str, version: &str) -> Result<(), NoResponse> {
+        let request = ApiVersionsRequest {
+            client_software_name: name.to_owned(),
+            client_software_version: version.to_owned(),
+            ..ApiVersionsRequest::default()
+        };
+        self.call(3, &request, SETUP_TIMEOUT).await.map(drop)
     }
 
     pub(super) fn is_open(&self) -> bool {

@@ -217,6 +217,9 @@ impl Router {
             Some(login) => self.authenticate(address, login).await?.ok_or(NoResponse)?,
             None => Connection::open(&self.network, address).await?,
         };
+        if self.network.is_librdkafka() {
+            connection.announce("librdkafka", "2.16.0").await?;
+        }
         self.connections.insert(address, connection.clone());
         Ok(connection)
     }

@@ -86,6 +86,8 @@ pub enum ViolationKind {
     LeaveDropped,
     /// A partition, reassignment or transaction makes no progress after the faults have ended.
     Stalled,
+    /// A fetch session skips a partition that has changed, or its fetch sleeps despite records.
+    LostWakeUp,
     /// A broker is fenced for a short disk stall, or is not fenced although its disk hangs.
     WrongFencing,
     /// A topic has the id of one that was deleted.

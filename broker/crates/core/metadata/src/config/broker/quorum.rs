@@ -23,6 +23,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     .at_least(1000)
     .internal(),
     def(
+        "barnabas.client.failover.enable",
+        ConfigType::Boolean,
+        "true",
+        "Whether this broker helps librdkafka clients to find new leaders when another broker \
+         fails: it delays Metadata after a crash, and closes their connections if a broker \
+         falls silent. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    def(
         "broker.session.timeout.ms",
         ConfigType::Int,
         "9000",

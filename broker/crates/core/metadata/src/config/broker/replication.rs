@@ -62,7 +62,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "num.replica.fetchers",
         ConfigType::Int,
         "1",
-        "Fetchers per source broker. Unless this is set, a busy source gets four.",
+        "Fetchers per source broker. Unless this is set, a busy source gets more.",
     )
     .at_least(1)
     .high()

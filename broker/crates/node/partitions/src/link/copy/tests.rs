@@ -183,7 +183,7 @@ async fn repairs_lost_or_partial_seal_before_first_write() {
         target.copy(&[batch(0, 3, true)]).unwrap();
         target.seal().unwrap();
         target.replica.truncate(end, target.clock()).unwrap();
-        target.replica.core().truncated(end);
+        target.replica.core_mut().truncated(end);
         target.set_access(TopicAccess::Released, Some(2));
         assert_eq!(target.produce(), Ok(4));
         assert_eq!(target.replica.last_stable_offset(), 6);
@@ -200,7 +200,7 @@ async fn caches_seal_until_truncation_or_election() {
     assert_eq!(target.produce(), Ok(3));
     assert!(is_cached());
     target.replica.truncate(2, target.clock()).unwrap();
-    target.replica.core().truncated(2);
+    target.replica.core_mut().truncated(2);
     assert_eq!([target.produce(), target.produce()], [Ok(3); 2]);
     assert!(is_cached());
     target.elect(FLOOR + 1, &[2]);
@@ -255,7 +255,7 @@ async fn start_inside_first_batch_survives_crash() {
 
     let follower = Target::new(&[2, 1]).await;
     follower.replica.truncate_fully(11, follower.clock()).unwrap();
-    follower.replica.core().log_start_moved(11);
+    follower.replica.core_mut().log_start_moved(11);
     let sent = Replicated {
         leader_epoch: LeaderEpoch(FLOOR),
         offset: 11,
@@ -264,8 +264,7 @@ async fn start_inside_first_batch_survives_crash() {
         log_start_offset: 11,
         removal_bound: -1,
     };
-    let waiters = &follower.partitions.waiters;
-    follower.replica.append_replicated(&sent, follower.clock(), waiters).unwrap();
+    follower.replica.append_replicated(&sent, follower.clock()).unwrap();
     assert_eq!(follower.start_after_crash(), 11);
 }
 
@@ -362,7 +361,11 @@ async fn followers_drop_other_leaders_tail_before_first_fetch() {
         cleaned_offset: -1,
         leader_end_offset: 4,
     };
-    target.replica.core().follower_fetched(&fetch, &ImageBrokers(&Image::default()), 0).unwrap();
+    target
+        .replica
+        .core_mut()
+        .follower_fetched(&fetch, &ImageBrokers(&Image::default()), 0)
+        .unwrap();
     assert!(target.state().has_room);
     assert_eq!(kept(2, false), None);
     target.elect(FLOOR + 2, &[2]);

@@ -3,10 +3,12 @@
 mod creation;
 
 use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{BrokerImage, PartitionImage, TopicImage, is_internal};
+use barnabas_net::CompletedRequest;
 use barnabas_wire::api::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
@@ -15,7 +17,8 @@ use barnabas_wire::{ApiKey, ErrorCode};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::node::{ClusterState, Coordinators};
+use crate::api::call::{BadRequest, Call};
+use crate::node::{ClusterState, Node};
 
 /// From this version on, the name is null for an unknown topic id.
 const NULL_NAMES_SINCE: i16 = 12;
@@ -23,33 +26,88 @@ const NULL_NAMES_SINCE: i16 = 12;
 /// From this version on, clients support LISTENER_NOT_FOUND.
 const LISTENERS_SINCE: i16 = 6;
 
-pub(crate) async fn handle(
-    cluster: &ClusterState,
-    coordinators: &Coordinators,
-    ctx: &RequestContext,
+/// From this many topics and partitions on, a response would delay other connections for about a
+/// millisecond, and is built in the CPU pool.
+const INLINE_ENTRIES_MAX: usize = 2_000;
+
+/// A request that waits for nothing any more.
+struct Prepared {
     request: MetadataRequest,
-) -> MetadataResponse {
+    image: Arc<Image>,
+    violations: BTreeSet<String>,
+}
+
+pub(in crate::api) async fn serve(mut call: Call) -> Result<CompletedRequest, BadRequest> {
+    let request = call.decode::<MetadataRequest>()?;
+    let prepared = prepare(&call.context, request).await;
+    let mut entries = 0;
+    let is_large = prepared.request.topics.as_ref().is_some_and(|it| it.len() > INLINE_ENTRIES_MAX)
+        || any_topic(&prepared.image, &prepared.request, |topic| {
+            entries += 1 + topic.partitions.len();
+            entries > INLINE_ENTRIES_MAX
+        });
+    let pool = is_large.then(|| call.context.clone());
+    let respond = move || call.encode::<MetadataRequest, _>(respond(&call.context, prepared));
+    match pool {
+        Some(ctx) => ctx.compute(0, respond).await?,
+        None => respond(),
+    }
+}
+
+async fn prepare(ctx: &RequestContext, mut request: MetadataRequest) -> Prepared {
+    let Node { cluster, coordinators, failover, .. } = &**ctx.node();
     // In version 0 an empty list means all topics.
-    let requested = request.topics.filter(|topics| ctx.version > 0 || !topics.is_empty());
-    let violations = match requested.as_ref().filter(|_| request.allow_auto_topic_creation) {
+    request.topics.take_if(|topics| ctx.version == 0 && topics.is_empty());
+    let violations = match request.topics.as_ref().filter(|_| request.allow_auto_topic_creation) {
         Some(requested) => {
             let image = cluster.image.load_full();
             creation::create_missing(cluster, coordinators, ctx, &image, requested).await
         }
         None => BTreeSet::new(),
     };
-    let image = cluster.image.load_full();
-    let with_operations = request.include_topic_authorized_operations;
-    let allow_auto_create = request.allow_auto_topic_creation;
+    if let Some(client) = ctx.failover_client() {
+        let is_leader = |image: &Image, id| {
+            any_topic(image, &request, |topic| topic.partitions.values().any(|it| it.leader == id))
+        };
+        failover.hold(is_leader).await;
+        failover.inform(client);
+    }
+    Prepared { request, image: cluster.image.load_full(), violations }
+}
+
+/// Whether `holds` for one of the requested topics that exist.
+fn any_topic(
+    image: &Image,
+    request: &MetadataRequest,
+    mut holds: impl FnMut(&TopicImage) -> bool,
+) -> bool {
+    match &request.topics {
+        None => image.topics.iter().any(|topic| holds(topic)),
+        Some(requested) => requested.iter().filter_map(|it| find(image, it)).any(holds),
+    }
+}
+
+fn find<'a>(image: &'a Image, requested: &MetadataRequestTopic) -> Option<&'a TopicImage> {
+    let found = if requested.topic_id.is_zero() {
+        image.topics.by_name(requested.name.as_deref()?)
+    } else {
+        image.topics.by_id(requested.topic_id)
+    };
+    found.map(Arc::as_ref)
+}
+
+fn respond(ctx: &RequestContext, prepared: Prepared) -> MetadataResponse {
+    let Prepared { request, image, violations } = prepared;
+    let cluster = &ctx.node().cluster;
     let view = MetadataView {
         cluster,
         ctx,
         image: &image,
-        with_operations,
-        allow_auto_create,
+        with_operations: request.include_topic_authorized_operations,
+        allow_auto_create: request.allow_auto_topic_creation,
         violations,
     };
-    let topics = match requested {
+    let topics = match request.topics {
         None => view.all_topics(),
         Some(requested) => view.topics(requested),
     };
@@ -152,11 +210,7 @@ impl MetadataView<'_> {
     fn requested_topic(&self, requested: MetadataRequestTopic) -> MetadataResponseTopic {
         let by_id = !requested.topic_id.is_zero();
         let name = requested.name.as_deref();
-        let found = if by_id {
-            self.image.topics.by_id(requested.topic_id)
-        } else {
-            name.and_then(|name| self.image.topics.by_name(name))
-        };
+        let found = find(self.image, &requested);
         let topic_name = found.map(|topic| &*topic.name).or(name.filter(|_| !by_id));
         let is_visible = topic_name
             .is_some_and(|name| self.ctx.allows(Operation::Describe, Resource::Topic(name)));

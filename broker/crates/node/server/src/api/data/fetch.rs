@@ -15,8 +15,10 @@ use barnabas_replication::SessionError;
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
+use futures::future::OptionFuture;
 
 use crate::api::{IntoReply, Reply, RequestContext};
+use crate::failover::Client;
 use crate::fetch_sessions::{ImplicitSession, Listed, SessionPlan};
 use crate::node::Node;
 use outcome::{FetchedPartition, is_empty_for_bucket};
@@ -54,13 +56,14 @@ async fn serve(
     let mut current =
         if is_sessionless { ctx.fetch_state().implicit.try_lock().ok() } else { None };
     let mut implicit = current.as_deref_mut().and_then(|it| fetch.skip_idle(it, &mut plan));
-    let round = fetch.read(&plan, Vec::new()).await;
+    let mut round = Vec::new();
+    fetch.read(&plan, &mut round).await;
     // Only the first read reports the follower's position, which waiting does not change. Idle
     // partitions get the fetch time from the watch.
     fetch.mark_position_reported();
-    let mut round = wait(node, ctx, fetch, &mut plan, implicit.as_deref_mut(), round).await?;
+    wait(node, ctx, fetch, &mut plan, implicit.as_deref_mut(), &mut round).await?;
     if fetch.extend_for_bucket(&round) {
-        round = Box::pin(wait(node, ctx, fetch, &mut plan, implicit.as_deref_mut(), round)).await?;
+        Box::pin(wait(node, ctx, fetch, &mut plan, implicit.as_deref_mut(), &mut round)).await?;
         if is_empty_for_bucket(&round) {
             node.monitoring.metrics.remote_reads().expired_fetches.inc();
         }
@@ -72,10 +75,11 @@ async fn serve(
         return Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) });
     }
     fetch.prepare_records(&mut round).await;
+    fetch.watch_idle(&plan, &mut round);
     if let Some(session) = implicit {
         for (requested, outcome) in plan.partitions.iter().zip(&round) {
             if let (Some(replica), Ok(read)) = (&outcome.replica, &outcome.result) {
-                session.record(requested, replica, read);
+                session.record(requested, replica, read, outcome.is_idle);
             }
         }
         let reply = response::build(node, ctx, &plan, round, session.listed(), 0, lists_aborted);
@@ -89,52 +93,53 @@ async fn serve(
         plan.respond(&results)
     };
     let reply = planned.map_or_else(error_reply, |planned| {
-        let watched = fetch.watch(&plan, &round, &planned.quiet);
-        if !watched.is_empty() {
-            plan.set_idle(&watched);
-        }
         let listed = (0..round.len()).filter(|index| planned.included[*index]).map(Listed::Active);
         response::build(node, ctx, &plan, round, listed, planned.session_id.0, lists_aborted)
     });
     Ok(Reply { throttle: Some(throttle), ..reply })
 }
 
-/// Waits until the fetch can complete and returns the latest read results.
+/// Waits until the fetch can complete, and updates the read results.
 async fn wait(
     node: &Node,
     ctx: &RequestContext,
     fetch: &Fetch<'_>,
     plan: &mut SessionPlan,
     mut implicit: Option<&mut ImplicitSession>,
-    mut round: Vec<FetchedPartition>,
-) -> Result<Vec<FetchedPartition>, SessionError> {
+    round: &mut Vec<FetchedPartition>,
+) -> Result<(), SessionError> {
     let mut since = None;
-    while let Some(active) = fetch.wait_for(plan, &round) {
+    while let Some(missing_bytes) = fetch.missing_bytes(plan, round) {
         ctx.mark_waiting();
         since.get_or_insert_with(Instant::now);
-        let waiters = &node.replicas.partitions.waiters;
-        let deadline_ms = fetch.deadline_ms(&round);
-        let is_over = tokio::select! {
+        let alarm = plan.watch.get_or_insert_default().expect(missing_bytes);
+        fetch.watch_all(plan, round);
+        let has_time = tokio::select! {
             biased;
-            () = waiters.fetch(active, fetch.min_bytes, deadline_ms, fetch.leader_only()) => true,
-            () = idle_changed(plan) => false,
-            () = any_prefetched(&round) => false,
+            it = node.replicas.partitions.waiters.fetch(alarm, fetch.deadline_ms(round)) => it,
+            () = any_prefetched(round) => true,
+            Some(()) = OptionFuture::from(ctx.failover_client().map(Client::recalled)) => false,
         };
-        if let Some(session) = &mut implicit {
-            session.extend(plan);
-        } else if plan.has_idle {
-            plan.extend()?;
+        match &mut implicit {
+            Some(session) => session.extend(plan),
+            None => plan.extend()?,
         }
         let were_active = round.len();
-        round = fetch.read(plan, round).await;
-        if is_over || round.iter().skip(were_active).any(|outcome| outcome.result.is_err()) {
+        fetch.read(plan, round).await;
+        // The limits of the partitions can keep a response below `min_bytes`.
+        let is_filled = || {
+            round.iter().any(|outcome| outcome.bytes() > 0)
+                && plan.watch.as_ref().is_some_and(|watch| watch.is_filled())
+        };
+        let has_failed = round.iter().skip(were_active).any(|outcome| outcome.result.is_err());
+        if !has_time || has_failed || is_filled() {
             break;
         }
     }
     if let Some(since) = since {
         node.monitoring.metrics.requests.fetch_waits.observe_since(since);
     }
-    Ok(round)
+    Ok(())
 }
 
 /// Completes when withheld records have been read from the disk or the bucket.
@@ -147,13 +152,6 @@ async fn any_prefetched(round: &[FetchedPartition]) {
         std::future::pending::<()>().await;
     }
     futures::future::select_all(reads).await;
-}
-
-async fn idle_changed(plan: &SessionPlan) {
-    match &plan.watch {
-        Some(watch) if plan.has_idle => watch.changed().await,
-        _ => std::future::pending().await,
-    }
 }
 
 fn error_reply(error: SessionError) -> Reply<FetchResponse> {

@@ -52,6 +52,10 @@ pub(crate) async fn handle(
     request: ProduceRequest,
 ) -> Reply<ProduceResponse> {
     let (acks, timeout_ms) = (request.acks, request.timeout_ms);
+    if let Some(client) = ctx.failover_client().filter(|_| acks == 0) {
+        // The client would not resend the records that a close leaves unread.
+        client.exempt();
+    }
     let (transaction, mut rejected) = match Transaction::from_request(ctx, &request) {
         Ok(transaction) => (transaction, None),
         Err(error) => (None, Some(error)),
@@ -213,7 +217,7 @@ impl<'a> Appends<'a> {
     /// Wakes the requests waiting on the appends since the previous call.
     fn notify_waiters(&mut self) {
         let first = std::mem::replace(&mut self.notified, self.pending.len());
-        for PendingAppend { replica, produced } in self.pending.iter().skip(first) {
+        for PendingAppend { replica, produced } in self.pending.iter_mut().skip(first) {
             replica.notify_produced(produced, &self.node.replicas.partitions.waiters);
         }
     }

@@ -11,7 +11,7 @@ use barnabas_partitions::{
 };
 use barnabas_records::EncodedBatch;
 use barnabas_registry_api::{Code, Error, Fetched, Leader, LogBound, LogError};
-use barnabas_replication::{AckOutcome, FetchBound, LeaderEpoch, WaitingFetch, WaitingProduce};
+use barnabas_replication::{AckOutcome, LeaderEpoch, WaitingProduce};
 use barnabas_storage::Origin;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{AbortedTransaction, FetchPartition};
@@ -66,15 +66,8 @@ pub(super) async fn fetch(
     };
     let mut read = checked(replica.locate(&params, &Reader::Background).await)?;
     if read.range.is_none() {
-        let wait = WaitingFetch {
-            partition: Arc::clone(&replica),
-            bound: FetchBound::HighWatermark,
-            available: 0,
-            max_bytes: params.max_bytes as u64,
-            seen: read.progress,
-        };
         let deadline_ms = partitions.clock().monotonic_ms() + i64::from(wait_ms);
-        partitions.waiters.fetch(vec![wait], 1, deadline_ms, true).await;
+        partitions.waiters.committed([(&*replica, &read)], 1, deadline_ms).await;
         read = checked(replica.locate(&params, &Reader::Background).await)?;
     }
     replica

@@ -8,6 +8,8 @@ use barnabas_wire::api::fetch::{FetchTopic, PartitionData};
 use barnabas_wire::api::{FetchRequest, ListOffsetsRequest};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
 
 use super::server::{self, TOPIC, TOPIC_ID, batch, fetch, produce};
 use crate::support::{Broker, Client, requests, until};
@@ -251,6 +253,37 @@ async fn connection_with_unsent_responses_releases_request_memory() {
     let mut other = server.connect().await;
     let produced = tokio::time::timeout(Duration::from_secs(20), other.produce(2, large)).await;
     assert_eq!(produced.expect("memory should be released").error_code, ErrorCode::NONE);
+}
+
+#[tokio::test]
+async fn response_has_all_partitions_of_a_wide_fetch() {
+    const PARTITIONS: i32 = 200;
+    let server = server::start(PARTITIONS, &[]).await;
+    let mut client = server.connect().await;
+    let request = fetch(&Vec::from_iter((0..PARTITIONS).map(|partition| (partition, 0))), 1, 0);
+    // From the files, and then from the tail caches, which the first fetch creates.
+    for offset in 0..2 {
+        for partition in 0..PARTITIONS {
+            fill(&server, &mut client, partition, 1, 16_000).await;
+        }
+        let mut request = FetchRequest { max_bytes: 50 << 20, ..request.clone() };
+        request.topics[0].partitions.iter_mut().for_each(|it| it.fetch_offset = offset);
+        let response = client.call(13, &request).await;
+        let served = response.responses[0].partitions.iter().filter(|it| bytes(it).len() > 16_000);
+        assert_eq!(served.count(), 200, "offset {offset}");
+    }
+}
+
+#[tokio::test]
+async fn request_that_has_arrived_overtakes_stalled_uploads() {
+    let never = Duration::from_secs(3_600);
+    let limits = Limits { max_queued_bytes: Some(4 << 20), max_stall: never, ..Limits::default() };
+    let server = server::with_limits(limits, 1, &[]).await;
+    let mut stalled = TcpStream::connect(server.address()).await.unwrap();
+    stalled.write_u32(1 << 20).await.unwrap();
+    until("it holds all memory", async || server.node.connections.client_memory.used() > 0).await;
+    let large = batch(BatchOptions::default(), server.now_ms(), &[&vec![0; 66_000]]);
+    assert_eq!(server.connect().await.produce(0, large).await.error_code, ErrorCode::NONE);
 }
 
 /// Connects a consumer for which the empty partitions 0 to 7 are idle, and returns its request.

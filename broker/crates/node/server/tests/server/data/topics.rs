@@ -1,11 +1,14 @@
-//! DescribeTopicPartitions.
+//! DescribeTopicPartitions and Metadata.
 
-use barnabas_wire::ErrorCode;
+use barnabas_net::ListenerRole;
+use barnabas_wire::api::MetadataRequest;
 use barnabas_wire::api::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, RequestCursor, TopicRequest,
 };
+use barnabas_wire::{ErrorCode, Uuid};
 
 use super::server::{self, TOPIC};
+use crate::support::records;
 
 #[tokio::test]
 async fn distinguishes_invalid_from_unknown_topic() {
@@ -55,4 +58,23 @@ async fn unknown_topics_count_toward_page_limit() {
     assert_eq!(found, expected);
     // Without names, all topics.
     assert_eq!(pages(&[], 2).await, [vec![entry(TOPIC, 2)], vec![entry(TOPIC, 1)]]);
+}
+
+#[tokio::test]
+async fn large_metadata_response_is_built_in_the_cpu_pool() {
+    let broker = server::start(1, &[]).await;
+    let wide = records::topic("wide", Uuid([3; 16]), 3_000, &[7]);
+    broker.commit(&Vec::from_iter(wide)).await;
+    let mut permits = Vec::new();
+    for user in 0..=barnabas_runtime::machine::cores() {
+        permits.push(broker.node.cpu.permit(user.to_string().as_str().into()).await.unwrap());
+    }
+    let client = broker.local("PLAINTEXT", ListenerRole::Broker);
+    let all = MetadataRequest { topics: None, ..Default::default() };
+    let mut listing = std::pin::pin!(client.call(12, &all));
+    assert!(futures::poll!(&mut listing).is_pending());
+    let none = MetadataRequest { topics: Some(Vec::new()), ..all.clone() };
+    assert_eq!(client.call(12, &none).await.topics, []);
+    drop(permits);
+    assert!(listing.await.topics.iter().any(|topic| topic.partitions.len() == 3_000));
 }

@@ -25,6 +25,8 @@ pub(super) struct FetchedPartition {
     /// The follower's high watermark. The fetch completes when the leader's exceeds it.
     pub(super) known_high_watermark: i64,
     pub(super) is_for_follower: bool,
+    /// Whether the session can skip the partition until its watch reports a change.
+    pub(super) is_idle: bool,
 }
 
 /// The error code of a failed read. Logs broker-side errors.
@@ -41,8 +43,37 @@ pub(super) fn is_empty_for_bucket(round: &[FetchedPartition]) -> bool {
 }
 
 impl FetchedPartition {
+    /// A partition that has yet to be read. A follower sends its `known_high_watermark`.
+    pub(super) fn new(known_high_watermark: Option<i64>) -> Self {
+        Self {
+            key: None,
+            result: Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+            replica: None,
+            file: None,
+            prefetch: None,
+            is_throttled: false,
+            awaits_bucket: false,
+            known_high_watermark: known_high_watermark.unwrap_or(i64::MAX),
+            is_for_follower: known_high_watermark.is_some(),
+            is_idle: false,
+        }
+    }
+
     pub(super) fn has_bucket_failed(&self) -> bool {
         self.awaits_bucket && self.result.is_err()
+    }
+
+    /// Whether more appends would add to the response.
+    pub(super) fn awaits_appends(&self) -> bool {
+        self.key.is_some() && !self.is_throttled && !self.awaits_bucket
+    }
+
+    /// Whether the partition has an error or other news that must not wait.
+    pub(super) fn is_urgent(&self) -> bool {
+        self.result.as_ref().map_or(true, |read| {
+            let is_redirect = read.diverging.is_some() || read.preferred.is_some();
+            read.high_watermark > self.known_high_watermark || is_redirect || read.is_final
+        })
     }
 
     /// Loads the records into memory, so that their file need not stay open.
@@ -56,6 +87,11 @@ impl FetchedPartition {
     pub(super) fn bytes(&self) -> usize {
         let read = self.result.as_ref().ok();
         read.and_then(|read| read.range.as_ref()).map_or(0, barnabas_storage::FileRange::len)
+    }
+
+    pub(super) fn is_in_memory(&self) -> bool {
+        let range = self.result.as_ref().ok().and_then(|read| read.range.as_ref());
+        range.is_none_or(barnabas_storage::FileRange::is_in_memory)
     }
 
     /// The removal bound for the response. Only followers get it.
@@ -73,6 +109,7 @@ impl FetchedPartition {
                 has_records: self.bytes() > 0,
                 has_error: false,
                 redirects: read.diverging.is_some() || read.preferred.is_some(),
+                is_idle: self.is_idle,
             },
             Err(_) => ReadSummary {
                 high_watermark: -1,
@@ -81,6 +118,7 @@ impl FetchedPartition {
                 has_records: false,
                 has_error: true,
                 redirects: false,
+                is_idle: false,
             },
         }
     }

@@ -10,7 +10,6 @@ use barnabas_wire::api::fetch::{
 };
 use barnabas_wire::{ErrorCode, Records};
 
-use super::budget::INLINE_MAX;
 use super::outcome::FetchedPartition;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
@@ -21,20 +20,24 @@ use crate::node::{ClusterState, Node, ReplicaManager};
 const STORAGE_ERROR_SINCE: i16 = 6;
 /// From this version on, rejections name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 16;
+/// Records in memory up to this size are copied into the frame, which costs less than a piece of
+/// their own in the write.
+const COPIED_MAX: usize = 2 << 10;
+/// The usual encoded size of a partition without its records.
+const PARTITION_BYTES: usize = 48;
 
 /// Builds the response of the `listed` partitions. `round` has the results of `plan`.
 pub(super) fn build<'a>(
     node: &Node,
     ctx: &RequestContext,
     plan: &SessionPlan,
-    round: Vec<FetchedPartition>,
+    mut round: Vec<FetchedPartition>,
     listed: impl Iterator<Item = Listed<'a>>,
     session_id: i32,
     lists_aborted: bool,
 ) -> Reply<FetchResponse> {
     let (cluster, replicas) = (&node.cluster, &node.replicas);
-    let mut round: Vec<_> = round.into_iter().map(Some).collect();
-    let mut files = Vec::new();
+    let (mut files, mut expected_bytes) = (Vec::new(), 0);
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();
     let mut last: Option<&TopicRef> = None;
     let mut uncounted: Option<(&IdlePartition, u64)> = None;
@@ -50,14 +53,15 @@ pub(super) fn build<'a>(
         }
         let data = match partition {
             Listed::Active(index) => {
-                let Some(outcome) = round[index].take() else { continue };
-                partition_data(cluster, replicas, ctx, key.partition, outcome, &mut files)
+                partition_data(cluster, replicas, ctx, key.partition, &mut round[index], &mut files)
             }
             Listed::Idle(_, idle) => {
                 uncounted.get_or_insert((idle, 0)).1 += 1;
                 idle_data(key.partition, idle, lists_aborted)
             }
         };
+        let copied = data.records.as_ref().and_then(Records::bytes).map_or(0, bytes::Bytes::len);
+        expected_bytes += PARTITION_BYTES + copied;
         if let Some(topic) = responses.last_mut() {
             topic.partitions.push(data);
         }
@@ -70,7 +74,7 @@ pub(super) fn build<'a>(
         responses,
         ..FetchResponse::default()
     };
-    Reply::new(message, files)
+    Reply { expected_bytes, ..Reply::new(message, files) }
 }
 
 /// Adds a topic's idle partitions to its metrics, given one of them and their number.
@@ -108,17 +112,17 @@ fn partition_data(
     replicas: &ReplicaManager,
     ctx: &RequestContext,
     partition_index: i32,
-    outcome: FetchedPartition,
+    outcome: &mut FetchedPartition,
     files: &mut Vec<External>,
 ) -> PartitionData {
     let (bytes, removal_bound) = (outcome.bytes() as u64, outcome.removal_bound());
     let FetchedPartition { key, result, replica, file, is_for_follower, .. } = outcome;
-    let result = result.and_then(|mut read| {
+    let result = result.as_mut().map_err(|error| *error).and_then(|read| {
         let range = read.range.take();
-        let records = range.map(|range| records(&range, file, files)).transpose()?;
+        let records = range.map(|range| records(&range, file.take(), files)).transpose()?;
         Ok((read, records))
     });
-    if let Some(replica) = replica.filter(|_| !is_for_follower) {
+    if let Some(replica) = replica.as_ref().filter(|_| !*is_for_follower) {
         match &result {
             Ok(_) => replica.counters.fetched(bytes),
             Err(_) => replica.counters.fetch_failed(),
@@ -135,7 +139,7 @@ fn partition_data(
             diverging_epoch: read.diverging.map_or_else(EpochEndOffset::default, |end| {
                 EpochEndOffset { epoch: end.epoch, end_offset: end.end_offset }
             }),
-            aborted_transactions: read.aborted.map(|aborted| {
+            aborted_transactions: read.aborted.take().map(|aborted| {
                 let to_wire = |txn: barnabas_storage::AbortedTxn| AbortedTransaction {
                     producer_id: txn.producer_id,
                     first_offset: txn.first_offset,
@@ -150,7 +154,7 @@ fn partition_data(
             partition_index,
             error_code: error_for_version(ctx.version, error_code),
             high_watermark: -1,
-            current_leader: current_leader(cluster, replicas, ctx, key, error_code),
+            current_leader: current_leader(cluster, replicas, ctx, *key, error_code),
             records: Some(Records::default()),
             ..PartitionData::default()
         },
@@ -181,10 +185,9 @@ fn records(
         tracing::error!(%error, "failed to read records");
         ErrorCode::KAFKA_STORAGE_ERROR
     })?;
-    if bytes.len() <= INLINE_MAX {
+    if bytes.len() <= COPIED_MAX {
         return Ok(Records::Inline(bytes));
     }
-    // A copy of cached remote records would escape the cache's memory limit.
     files.push(External::Bytes(bytes));
     Ok(Records::External { len: range.len() })
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::TopicImage;
 use barnabas_partitions::{
-    ImageBrokers, PartitionError, PartitionKey, ReadKind, ReadParams, ReadResult, Reader, Replica,
+    ImageBrokers, Interest, PartitionError, PartitionKey, Prefetch, ReadKind, ReadParams,
+    ReadResult, Reader, Replica,
 };
 use barnabas_replication::{
     BrokerEpoch, FetchBound, FetchPartition, FollowerFetch, FollowerFetchError, NodeId,
-    SessionPosition, WaitingFetch,
 };
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
@@ -21,7 +21,7 @@ use super::plan;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
 use crate::api::data::new_leader;
-use crate::fetch_sessions::{ImplicitSession, SessionPlan, TopicRef};
+use crate::fetch_sessions::{ImplicitSession, SessionPlan, TopicRef, UNTRACKED};
 use crate::node::Node;
 
 /// From this version on, consumers may fetch from followers (KIP-392).
@@ -39,7 +39,7 @@ pub(super) struct Fetch<'a> {
     is_position_reported: bool,
     rack: String,
     may_wait: bool,
-    pub(super) min_bytes: u64,
+    min_bytes: u64,
     deadline_ms: i64,
 }
 
@@ -109,7 +109,7 @@ impl<'a> Fetch<'a> {
     }
 
     /// Whether only the leader may serve the fetch (replica fetches, and before KIP-392).
-    pub(super) fn leader_only(&self) -> bool {
+    fn leader_only(&self) -> bool {
         self.follower.is_some() || self.ctx.version < ANY_REPLICA_SINCE
     }
 
@@ -118,12 +118,12 @@ impl<'a> Fetch<'a> {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
         let usage = Usage { fetched_bytes: bytes, ..self.ctx.take_usage() };
         let allows = || self.ctx.allows(Operation::ClusterAction, Resource::Cluster);
-        if let Some((NodeId(follower), _)) = self.follower
+        if let Some((follower, _)) = self.follower
             && allows()
         {
             let is_reassigned = |outcome: &&FetchedPartition| {
-                let key = outcome.key.filter(|_| outcome.bytes() > 0);
-                key.is_some_and(|key| self.node.cluster.is_being_added(&key, follower))
+                let replica = outcome.replica.as_ref().filter(|_| outcome.bytes() > 0);
+                replica.is_some_and(|replica| replica.inspect(|core| core.is_adding(follower)))
             };
             let reassigned: usize =
                 round.iter().filter(is_reassigned).map(FetchedPartition::bytes).sum();
@@ -149,37 +149,34 @@ impl<'a> Fetch<'a> {
         Some(session)
     }
 
-    /// Reads partitions in order until the response is full. Reuses results from `before` for
+    /// Reads partitions in order until the response is full. Keeps the results in `round` of
     /// unchanged partitions.
-    pub(super) async fn read(
-        &self,
-        plan: &SessionPlan,
-        before: Vec<FetchedPartition>,
-    ) -> Vec<FetchedPartition> {
+    pub(super) async fn read(&self, plan: &SessionPlan, round: &mut Vec<FetchedPartition>) {
         let image = self.node.cluster.image.load();
         let mut budget = ResponseBudget::new(self.max_bytes);
-        let mut before = before.into_iter();
-        let mut round = Vec::with_capacity(plan.partitions.len());
+        round.reserve(plan.partitions.len() - round.len());
         let (mut last, mut topic) = (None, Err(ErrorCode::UNKNOWN_TOPIC_ID));
-        for (key, requested) in &plan.partitions {
-            if let Some(outcome) = before.next().filter(|outcome| self.is_unchanged(outcome)) {
-                round.push(outcome);
+        for (index, (key, requested)) in plan.partitions.iter().enumerate() {
+            if round.get(index).is_some_and(|outcome| self.is_unchanged(outcome)) {
                 continue;
             }
             if last != Some(&key.topic) {
                 (last, topic) = (Some(&key.topic), self.authorize(&image, &key.topic));
             }
-            let mut outcome = self.resolve(topic, key.partition, requested);
-            self.read_one(&image, requested, &budget, &mut outcome).await;
-            if self.may_be_ahead(requested, &outcome) {
+            if index == round.len() {
+                round.push(FetchedPartition::new(self.follower.map(|_| requested.high_watermark)));
+            }
+            let outcome = &mut round[index];
+            self.resolve(topic, key.partition, outcome);
+            self.read_one(&image, requested, &budget, outcome).await;
+            if self.may_be_ahead(requested, outcome) {
                 outcome.result = Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
             }
-            if budget.charge(outcome.bytes(), outcome.prefetch.as_ref().map(|read| read.bytes)) {
-                outcome.load(&self.reader, &*self.node.clock).await;
+            let prefetch = outcome.prefetch.as_ref().map(|read| read.bytes);
+            if budget.charge(outcome.bytes(), outcome.is_in_memory(), prefetch) {
+                Box::pin(outcome.load(&self.reader, &*self.node.clock)).await;
             }
-            round.push(outcome);
         }
-        round
     }
 
     /// Loads the records that are sent from memory, and makes file slices of the others.
@@ -187,7 +184,7 @@ impl<'a> Fetch<'a> {
         let mut inline = InlineBudget::default();
         for outcome in round {
             let (Some(replica), Ok(read)) = (&outcome.replica, &outcome.result) else { continue };
-            if !inline.admit(outcome.bytes()) {
+            if !outcome.is_in_memory() && !inline.admit(outcome.bytes()) {
                 outcome.file = replica.file_slice(read, &self.reader, &self.node.clock);
             }
             if outcome.file.is_none() {
@@ -196,23 +193,47 @@ impl<'a> Fetch<'a> {
         }
     }
 
-    /// Watches the `quiet` partitions that were read to the log end, and returns them.
-    pub(super) fn watch(
+    /// Watches the partitions that the fetch waits for.
+    pub(super) fn watch_all(&self, plan: &SessionPlan, round: &[FetchedPartition]) {
+        for (index, outcome) in round.iter().enumerate().filter(|(_, it)| it.awaits_appends()) {
+            self.watch(plan, index, outcome, None);
+        }
+    }
+
+    /// Watches the partitions that were read to their end, so that the session can skip them.
+    pub(super) fn watch_idle(&self, plan: &SessionPlan, round: &mut [FetchedPartition]) {
+        for (index, (outcome, position)) in round.iter_mut().zip(&plan.positions).enumerate() {
+            let is_at_end = outcome.result.as_ref().is_ok_and(|read| {
+                read.range.is_none() && read.diverging.is_none() && read.preferred.is_none()
+            });
+            if is_at_end && outcome.awaits_appends() && *position != UNTRACKED {
+                let offset = plan.partitions[index].1.fetch_offset;
+                outcome.is_idle = self.watch(plan, index, outcome, Some(offset));
+            }
+        }
+    }
+
+    /// See [`Replica::watch`].
+    fn watch(
         &self,
         plan: &SessionPlan,
-        round: &[FetchedPartition],
-        quiet: &[(usize, SessionPosition)],
-    ) -> Vec<SessionPosition> {
-        let watch = |(index, position): &(usize, SessionPosition)| {
-            let ((_, requested), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
-            let offset = requested.fetch_offset;
-            let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
-            let replica = outcome.replica.as_ref()?;
-            replica
-                .watch(plan.watch.as_ref()?, *position, self.follower, offset, read)
-                .then_some(*position)
+        index: usize,
+        outcome: &FetchedPartition,
+        idle_offset: Option<i64>,
+    ) -> bool {
+        let (Some(watch), Some(replica), Ok(read)) =
+            (&plan.watch, &outcome.replica, &outcome.result)
+        else {
+            return false;
         };
-        quiet.iter().filter_map(watch).collect()
+        let bound = match self.kind {
+            ReadKind::Replica if outcome.known_high_watermark < i64::MAX => FetchBound::Both,
+            ReadKind::Replica => FetchBound::LogEnd,
+            ReadKind::Committed | ReadKind::Uncommitted => FetchBound::HighWatermark,
+        };
+        let position = plan.positions.get(index).copied().unwrap_or(UNTRACKED);
+        let (leader_only, follower) = (self.leader_only(), self.follower);
+        replica.watch(watch, Interest { position, bound, leader_only, idle_offset, follower }, read)
     }
 
     /// Whether a consumer may have read beyond this log's end from a newer leader.
@@ -233,77 +254,43 @@ impl<'a> Fetch<'a> {
         }
         let (Some(replica), Ok(read)) = (&outcome.replica, &outcome.result) else { return false };
         read.range.is_none()
-            && !replica.is_retired()
             && outcome.prefetch.is_none()
-            && replica.inspect(|core| {
-                (core.is_leader() || !self.leader_only()) && replica.is_unchanged_since(core, read)
-            })
+            && replica.is_unchanged(read, self.leader_only())
     }
 
-    /// Returns the partitions to wait on, or `None` if the response is ready.
-    pub(super) fn wait_for(
+    /// The bytes to wait for, or `None` if the response is ready.
+    pub(super) fn missing_bytes(
         &self,
         plan: &SessionPlan,
         round: &[FetchedPartition],
-    ) -> Option<Vec<WaitingFetch<Arc<Replica>>>> {
+    ) -> Option<u64> {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
-        if !self.may_wait || bytes as u64 >= self.min_bytes {
-            return None;
-        }
+        let missing_bytes = self.min_bytes.saturating_sub(bytes as u64);
         // Ignore unknown topics, so a client that also fetches known ones does not busy-loop.
-        let mut found = round.iter().filter(|outcome| outcome.key.is_some()).peekable();
-        if found.peek().is_none() && !plan.has_idle {
-            return None;
-        }
-        found
-            .filter(|outcome| !outcome.is_throttled && !outcome.awaits_bucket)
-            .map(|outcome| {
-                let read = outcome.result.as_ref().ok()?;
-                let has_advanced = read.high_watermark > outcome.known_high_watermark;
-                let is_redirect = read.diverging.is_some() || read.preferred.is_some();
-                if has_advanced || is_redirect || read.is_final {
-                    return None;
-                }
-                Some(WaitingFetch {
-                    partition: outcome.replica.clone()?,
-                    bound: match self.kind {
-                        ReadKind::Replica if outcome.known_high_watermark < i64::MAX => {
-                            FetchBound::Both
-                        }
-                        ReadKind::Replica => FetchBound::LogEnd,
-                        ReadKind::Committed | ReadKind::Uncommitted => FetchBound::HighWatermark,
-                    },
-                    available: outcome.bytes() as u64,
-                    max_bytes: self.max_bytes as u64,
-                    seen: read.progress,
-                })
-            })
-            .collect()
+        let waits = self.may_wait
+            && missing_bytes > 0
+            && (plan.has_idle || round.iter().any(|outcome| outcome.key.is_some()))
+            && !round.iter().any(|outcome| outcome.awaits_appends() && outcome.is_urgent());
+        waits.then_some(missing_bytes)
     }
 
-    /// Finds a partition's replica. The result is an error until it is read.
+    /// Finds a partition's replica, and makes the result an error until it is read.
     fn resolve(
         &self,
         topic: Result<&TopicImage, ErrorCode>,
         partition: i32,
-        requested: &FetchPartition,
-    ) -> FetchedPartition {
+        outcome: &mut FetchedPartition,
+    ) {
         let found = topic.and_then(|topic| {
-            let key =
-                topic.partition(partition).map(|_| PartitionKey { topic: topic.id, partition });
-            key.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            let key = PartitionKey { topic: topic.id, partition };
+            let known = outcome.replica.take().filter(|it| it.key == key && !it.is_retired());
+            let replica = known.or_else(|| self.node.replicas.partitions.get(&key));
+            let exists = replica.is_some() || topic.partition(partition).is_some();
+            exists.then_some((key, replica)).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         });
-        FetchedPartition {
-            key: found.ok(),
-            result: Err(found.err().unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
-            replica: found.ok().and_then(|key| self.node.replicas.partitions.get(&key)),
-            file: None,
-            prefetch: None,
-            is_throttled: false,
-            awaits_bucket: false,
-            known_high_watermark: self.follower.map_or(i64::MAX, |_| requested.high_watermark),
-            is_for_follower: self.follower.is_some(),
-        }
+        outcome.result = Err(*found.as_ref().err().unwrap_or(&ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        (outcome.key, outcome.replica) = found.map_or((None, None), |(key, it)| (Some(key), it));
+        (outcome.prefetch, outcome.is_throttled, outcome.awaits_bucket) = (None, false, false);
     }
 
     async fn read_one(
@@ -335,45 +322,58 @@ impl<'a> Fetch<'a> {
             last_fetched_epoch: requested.last_fetched_epoch,
         };
         let has_room = params.max_bytes > 0 || params.min_one;
-        let located = match self.follower {
-            Some((follower, _)) if is_catching_up && has_room && self.may_wait => {
-                Box::pin(replica.locate_or_prefetch(&params, follower)).await
-            }
-            Some(_) => replica.locate(&params, &self.reader).await.map(|read| (read, None)),
-            None => {
-                let partitions = &self.node.replicas.partitions;
-                let located = partitions.locate_or_download(replica, &params, &self.reader).await;
-                outcome.awaits_bucket = matches!(
+        let prefetcher = self.follower.filter(|_| is_catching_up && has_room && self.may_wait);
+        // Most reads find everything in memory, and need no future.
+        let cached = prefetcher.is_none().then(|| replica.read_cached(&params));
+        if let Some(Ok(Some(read))) = cached {
+            outcome.result = Ok(read);
+        } else {
+            let located = Box::pin(self.locate(replica, &params, prefetcher.map(|it| it.0))).await;
+            outcome.awaits_bucket = self.follower.is_none()
+                && matches!(
                     located,
                     Ok((_, Some(_))) | Err(PartitionError::Bucket(_) | PartitionError::NoBucket)
                 );
-                located
-            }
-        };
-        outcome.result = located.map_err(|error| read_error(replica, &error)).and_then(
-            |(mut read, prefetch)| {
-                outcome.prefetch = prefetch;
-                self.check_copied_tail(image, replica, requested, &mut read);
-                if self.follower.is_some() && replica.is_probe(offset, requested.high_watermark) {
-                    answer_probe(requested, has_room && outcome.prefetch.is_none(), &mut read)?;
-                } else if read.diverging.is_none() && !self.is_position_reported {
-                    // A broker that was fenced during a disk read must not join the ISR.
-                    self.report_position(
-                        &self.node.cluster.image.load(),
-                        replica,
-                        requested,
-                        &mut read,
-                    )?;
-                }
-                if throttled {
-                    let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
-                    self.node.replicas.throttles.record_sent(bytes as u64);
-                    // After a wait the records would be read and counted again.
-                    read.is_final |= bytes > 0;
-                }
-                Ok(read)
-            },
-        );
+            (outcome.result, outcome.prefetch) = match located {
+                Ok((read, prefetch)) => (Ok(read), prefetch),
+                Err(error) => (Err(read_error(replica, &error)), None),
+            };
+        }
+        let Ok(read) = &mut outcome.result else { return };
+        self.check_copied_tail(image, replica, requested, read);
+        let checked =
+            if self.follower.is_some() && replica.is_probe(offset, requested.high_watermark) {
+                answer_probe(requested, has_room && outcome.prefetch.is_none(), read)
+            } else if read.diverging.is_none() && !self.is_position_reported {
+                self.report_position(replica, requested, read)
+            } else {
+                Ok(())
+            };
+        if let Err(error) = checked {
+            outcome.result = Err(error);
+        } else if throttled {
+            let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
+            self.node.replicas.throttles.record_sent(bytes as u64);
+            // After a wait the records would be read and counted again.
+            read.is_final |= bytes > 0;
+        }
+    }
+
+    /// Locates records that may need the disk or the bucket. Those of `prefetcher` are read in the
+    /// background.
+    async fn locate(
+        &self,
+        replica: &Arc<Replica>,
+        params: &ReadParams,
+        prefetcher: Option<NodeId>,
+    ) -> Result<(ReadResult, Option<Prefetch>), PartitionError> {
+        if let Some(follower) = prefetcher {
+            replica.locate_or_prefetch(params, follower).await
+        } else if self.follower.is_some() {
+            replica.locate(params, &self.reader).await.map(|read| (read, None))
+        } else {
+            self.node.replicas.partitions.locate_or_download(replica, params, &self.reader).await
+        }
     }
 
     /// Makes `read` diverge if the follower has a [`Replica::unverified_tail`].
@@ -414,7 +414,6 @@ impl<'a> Fetch<'a> {
     /// Reports the follower's position to the leader. `read` gets the resulting high watermark.
     fn report_position(
         &self,
-        image: &Image,
         replica: &Arc<Replica>,
         requested: &FetchPartition,
         read: &mut ReadResult,
@@ -430,7 +429,9 @@ impl<'a> Fetch<'a> {
             cleaned_offset: requested.cleaned_offset,
             leader_end_offset: read.end_offset,
         };
-        let brokers = ImageBrokers(image);
+        // A broker that was fenced during a disk read must not join the ISR.
+        let image = self.node.cluster.image.load();
+        let brokers = ImageBrokers(&image);
         let fetched = self.node.replicas.partitions.follower_fetched(replica, &fetch, &brokers);
         read.high_watermark = fetched.map_err(|error| match error {
             FollowerFetchError::UnknownReplicaWithEpoch => ErrorCode::UNKNOWN_LEADER_EPOCH,
