@@ -20,6 +20,7 @@ inter.broker.listener.name=DATA
 controller.listener.names=CONTROLLER
 log.message.timestamp.type=LogAppendTime
 broker.session.timeout.ms=600000
+barnabas.broker.silence.timeout.ms=600000
 controller.quorum.fetch.timeout.ms=600000
 controller.quorum.request.timeout.ms=600000
 metadata.max.idle.interval.ms=0
@@ -69,20 +70,25 @@ def until(attempt, retriable=()):
 
 
 class Node:
-    """A broker under strace. While strace is stopped, the broker blocks at its next I/O call."""
+    """A broker under strace or Callgrind.
 
-    def __init__(self, stack, binary, config):
+    While strace is stopped, the broker blocks at its next I/O call.
+    """
+
+    def __init__(self, stack, binary, config, has_callgrind):
         trace = config.with_suffix(".trace")
         self.trace = stack.enter_context(trace.open("w+"))
+        self.profile = config.with_suffix(".callgrind")
         log = stack.enter_context(config.with_suffix(".log").open("w"))
         options = {"stdout": log, "stderr": log, "start_new_session": True}
         identity = "--cluster-id=Y291bnRzY291bnRzY291bg"
         subprocess.run([binary, "format", "--config", config, identity], check=True, **options)
-        command = [*probes.STRACE, "-o", trace, binary, "run", "--config", config]
-        self.tracer = subprocess.Popen(command, **options)
+        callgrind = [*probes.CALLGRIND, f"--callgrind-out-file={self.profile}"]
+        tracer = callgrind if has_callgrind else [*probes.STRACE, "-o", trace]
+        self.tracer = subprocess.Popen([*tracer, binary, "run", "--config", config], **options)
         stack.callback(self.kill)
-        # The first line is the broker's execve.
-        self.pid = int(until(trace.read_text).split()[0])
+        # The first line of a trace is the broker's execve.
+        self.pid = self.tracer.pid if has_callgrind else int(until(trace.read_text).split()[0])
 
     def kill(self):
         with suppress(ProcessLookupError):
@@ -107,6 +113,7 @@ class Cluster:
     """Three brokers, and a controller with ID 0 whose work is not counted."""
 
     def __init__(self, stack, binary, probed_binary, directory, has_tls):
+        """Without `probed_binary`, the brokers run under Callgrind."""
         isolate_network()
         ports = range(9090, 9094)
         self.port, self.ca, self.nodes, self.active = ports[1], None, [], []
@@ -126,15 +133,16 @@ class Cluster:
                 f"{settings}process.roles={role}\nnode.id={node}\nlog.dirs={directory}/{node}\n"
                 f"listeners={listener}://127.0.0.1:{port}\n"
             )
-            self.nodes.append(Node(stack, probed_binary if node else binary, config))
+            program = (probed_binary or binary) if node else binary
+            self.nodes.append(Node(stack, program, config, node > 0 and not probed_binary))
 
     def connect(self):
         return until(lambda: wire.Connection(self.port, self.ca), ConnectionError)
 
     @contextmanager
     def in_turns(self, replicas):
-        """Runs one broker at a time, so that no reader races with a writer."""
-        self.active = self.nodes
+        """Runs one broker at a time, so that no reader races with a writer. With 0, they run freely."""
+        self.active = self.nodes if replicas else self.nodes[:1]
         self.step()
         # The controller stays stopped, which suspends heartbeats and metadata fetches.
         self.active = self.nodes[1 : 1 + replicas]

@@ -107,7 +107,7 @@ def check_created(response):
         response.check_error()
 
 
-def produce(topic, partitions, records):
+def produce(topic, partitions, records, first=0):
     """An acks=all request with `records` records of about 1 KiB for each partition."""
     body = pack(">hiqqqhii", 0, records - 1, 0, 0, -1, -1, -1, records)
     for index in range(records):
@@ -117,7 +117,8 @@ def produce(topic, partitions, records):
     for byte in body:
         crc = CRC_TABLE[(crc ^ byte) & 255] ^ (crc >> 8)
     batch = pack(">q", 0) + sized(pack(">ibI", -1, 2, crc ^ 0xFFFFFFFF) + body)
-    data = array([pack(">i", index) + sized(batch) for index in range(partitions)])
+    indexes = range(first, first + partitions)
+    data = array([pack(">i", index) + sized(batch) for index in indexes])
     return frame(0, 7, pack(">hhi", -1, -1, TIMEOUT_MS) + array([string(topic) + data]))
 
 

@@ -4,6 +4,7 @@ pub mod alerts;
 pub mod authorization;
 pub mod cli;
 pub mod cli_verdicts;
+pub mod client_failover;
 pub mod client_matrix;
 pub mod dev_page;
 pub mod docs;

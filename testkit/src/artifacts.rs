@@ -222,6 +222,21 @@ pub fn released_cli() -> Result<PathBuf> {
     })
 }
 
+/// Builds a static broker like the release, but with symbols and without LTO, which is slow.
+///
+/// # Errors
+///
+/// Fails if the build fails.
+pub fn profiled_broker() -> Result<PathBuf> {
+    prepare(Architecture::Amd64)?;
+    // Its own directory, because the release has the same path.
+    let (target, mut cargo) = (target().join("profiled"), cargo());
+    cargo.env("CARGO_TARGET_DIR", &target).env("CARGO_PROFILE_RELEASE_LTO", "false");
+    cargo.args(["build", "--release", "--locked", "--target", MUSL, "-p", "barnabas-broker"]);
+    progress::step("build the broker (for profiles)", || process::run(&mut cargo))?;
+    Ok(target.join(MUSL).join("release/barnabas-broker"))
+}
+
 /// Builds static release binaries. All default members are always selected, as in the Dockerfile,
 /// so that each dependency has one set of features and compiles once.
 ///

@@ -23,8 +23,8 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const SEND_TIME: Duration = Duration::from_millis(200);
 
 pub(super) fn run(session: &mut Session) -> Result<()> {
-    // `make faults` compares with Apache Kafka, where each kill takes a session timeout.
-    session.without_kafka();
+    // With Apache Kafka, each kill takes a session timeout and the start of a JVM.
+    session.time_limit *= 2;
     let mut deployments = session.deploy(Resources::THREE_BROKERS, |deployment| {
         deployment.cluster.create_topic(TOPIC, PARTITIONS, &[("min.insync.replicas", "2")])
     })?;

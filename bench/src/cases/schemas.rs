@@ -5,7 +5,7 @@ mod validation;
 
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::{Context, Result};
@@ -65,9 +65,8 @@ impl RegistryBroker {
     /// Runs `work`, which returns its number of operations, and adds it to `totals`.
     fn measure(&self, totals: &mut Totals, work: impl FnOnce() -> Result<u64>) -> Result<()> {
         let pid = self.broker.pid().context("the broker is not running")?;
-        let (cpu, started) = (usage::cpu_seconds(pid)?, Instant::now());
+        let cpu = usage::cpu_seconds(pid)?;
         totals.operations += as_f64(work()?);
-        totals.seconds += started.elapsed().as_secs_f64();
         totals.cpu_seconds += usage::cpu_seconds(pid)? - cpu;
         Ok(())
     }
@@ -76,22 +75,12 @@ impl RegistryBroker {
 #[derive(Clone, Copy, Default)]
 struct Totals {
     operations: f64,
-    seconds: f64,
     cpu_seconds: f64,
 }
 
 impl Totals {
-    fn rate(self) -> Rate {
-        Rate {
-            per_second: self.operations / self.seconds,
-            per_cpu_second: self.operations / self.cpu_seconds,
-        }
-    }
-}
-
-#[derive(Clone, Copy)]
-struct Rate {
-    per_second: f64,
     /// Counts the CPU time of the broker only.
-    per_cpu_second: f64,
+    fn per_cpu_second(self) -> f64 {
+        self.operations / self.cpu_seconds
+    }
 }

@@ -94,7 +94,7 @@ pub(super) struct Outcome {
     /// The mean size of the Produce requests.
     pub request_bytes: f64,
     pub consumed_mb_per_second: f64,
-    /// Per GB produced or consumed.
+    /// Per GB produced. It includes the work for the consumers.
     pub cpu_seconds_per_gb: f64,
 }
 
@@ -177,7 +177,7 @@ impl Traffic {
                     consumed += as_f64(bytes);
                     longest = longest.max(time);
                 }
-                let gigabytes = (self.shape.bytes(batches) + consumed) / GB;
+                let gigabytes = self.shape.bytes(batches) / GB;
                 Ok(Outcome {
                     p50_ms: as_f64(histogram.value_at_quantile(0.5)) / 1e3,
                     p99_ms: as_f64(histogram.value_at_quantile(0.99)) / 1e3,

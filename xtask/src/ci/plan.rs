@@ -76,6 +76,7 @@ pub(super) const SHARDS: &[Shard] = &[
                     "cli-verdicts",
                     "frameworks",
                     "more-clients",
+                    "client-failover",
                     "keycloak",
                 ],
                 background: &[(&["clients", "cli", "dev-page", "manifests", "tools"], 0)],

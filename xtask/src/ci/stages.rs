@@ -144,8 +144,11 @@ pub(super) const ALL: &[Stage] = &[
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("cluster-size", "30 brokers with 30,000 partitions", cluster_size),
     stage("slow-disks", "Latency and fairness on a throttled disk", slow_disks),
-    stage("counts", "System calls and allocations per request", counts),
+    stage("counts", "System calls, allocations, copies and instructions per request", counts),
     stage("clients", "Client matrix", client_matrix),
+    stage("client-failover", "librdkafka clients through broker failures", || {
+        with_broker(barnabas_e2e::client_failover::run)
+    }),
     stage("more-clients", "franz-go, kafka-python and Spring", more_clients),
     stage("serializers", "Confluent's serializers", || with_broker(schemas::serializers)),
     stage("openapi", "Schemathesis on the HTTP APIs", || with_broker(schemas::schemathesis)),
@@ -370,11 +373,12 @@ fn counts() -> Result<Tally> {
     packages::ensure(&[
         ("python3", "python3"),
         ("strace", "strace"),
+        ("valgrind", "valgrind"),
         ("openssl", "openssl"),
         ("readelf", "binutils"),
     ])?;
     let script = barnabas_testkit::repository().join("bench/counts/run.py");
-    let broker = artifacts::broker()?;
+    let broker = artifacts::profiled_broker()?;
     process::run(Command::new("python3").arg("-B").arg(script).arg("--broker").arg(broker))?;
     Ok(Tally::ONE)
 }

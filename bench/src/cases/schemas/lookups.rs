@@ -47,7 +47,7 @@ pub(super) fn measure(binary: &Path, rounds: u32) -> Result<Samples> {
         let mut totals = Totals::default();
         server.measure(&mut totals, || look_up(port, &schemas))?;
         let lookups = Metric::rate("lookups", "per CPU second");
-        samples.push((lookups, totals.rate().per_cpu_second));
+        samples.push((lookups, totals.per_cpu_second()));
     }
     let resident = usage::resident_mib(server.broker.pid().context("the broker stopped")?)?;
     samples.push((Metric::cost("resident memory", "MiB"), resident));

@@ -1,4 +1,4 @@
-//! Produce throughput with each level of schema validation.
+//! The CPU time per record of each level of schema validation.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use super::{Rate, RegistryBroker, TIMEOUT, Totals};
+use super::{RegistryBroker, TIMEOUT, Totals};
 use crate::cases::session::Session;
 use crate::load::{self, PARTITIONS};
 use crate::report::{Metric, Side};
@@ -51,9 +51,9 @@ pub(super) fn measure(binary: &Path, session: &mut Session) {
             for _ in 0..session.scaled(7, 1) {
                 session.attempt(Side::Candidate, &workload, |session| {
                     let [off, on] = round(binary, format, level, &payload)?;
-                    let metric = Metric::cost("throughput lost", "%");
-                    let loss = 100.0 - 100.0 * on.per_second / off.per_second;
-                    session.report.record(Side::Candidate, &workload, metric, loss)
+                    let metric = Metric::cost("added CPU", "µs/record");
+                    let added = 1e6 / on.per_cpu_second() - 1e6 / off.per_cpu_second();
+                    session.report.record(Side::Candidate, &workload, metric, added)
                 });
             }
         }
@@ -62,7 +62,7 @@ pub(super) fn measure(binary: &Path, session: &mut Session) {
 
 /// Produces in turns to a topic without validation and one with it. Uses a new broker, so that no
 /// round competes with the disk writes of the previous one.
-fn round(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<[Rate; 2]> {
+fn round(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<[Totals; 2]> {
     let server = RegistryBroker::start(binary)?;
     let frames =
         [prepare(&server, format, "off", payload)?, prepare(&server, format, level, payload)?];
@@ -75,7 +75,7 @@ fn round(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<[
             Ok(batches * batch_records(payload) as u64)
         })?;
     }
-    Ok(totals.map(Totals::rate))
+    Ok(totals)
 }
 
 /// Creates a topic with this level of validation. Returns a Produce frame for each partition.
