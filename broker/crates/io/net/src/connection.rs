@@ -371,10 +371,14 @@ impl Connection {
 
     /// Returns `None` at the end of a time slice.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<CloseReason>> {
-        if self.draining.is_none() && self.session.poll_recalled(cx).is_ready() {
+        let mut advanced = self.advance(cx);
+        // Polled last, because a request that has just started can make the session recallable.
+        if advanced.is_ok() && self.draining.is_none() && self.session.poll_recalled(cx).is_ready()
+        {
             self.draining = Some(Drain::Recall);
+            advanced = self.advance(cx);
         }
-        match self.advance(cx) {
+        match advanced {
             Err(end) => Poll::Ready(Some(end)),
             Ok(()) if self.must_yield => Poll::Ready(None),
             Ok(()) => self.poll_timer(cx).map(Some),
