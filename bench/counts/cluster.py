@@ -141,7 +141,7 @@ class Cluster:
 
     @contextmanager
     def in_turns(self, replicas):
-        """Runs one broker at a time, so that no reader races with a writer. With 0, they run freely."""
+        """Runs one broker at a time, so that no reader races with a writer; with 0, all at once."""
         self.active = self.nodes if replicas else self.nodes[:1]
         self.step()
         # The controller stays stopped, which suspends heartbeats and metadata fetches.

@@ -1,5 +1,5 @@
-//! Kills and suspends brokers under librdkafka clients whose timeouts are longer than the test. Most
-//! must recover anyway, and none may lose a record or report that all brokers are down.
+//! Kills and suspends brokers under librdkafka clients whose timeouts are longer than the test.
+//! Most must recover anyway, and none may lose a record or report that all brokers are down.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};

@@ -154,7 +154,8 @@ mod tests {
         {
             let mut scale = FetcherScale::new(100, 1_000, cores);
             let mut moves = 0;
-            for now_ms in (1..3_000).map(|step| 10 * step) {
+            for step in 1..3_000 {
+                let now_ms = 10 * step;
                 scale.record_busy(2, load, now_ms);
                 moves += u32::from(scale.record(0, 2, 1, now_ms));
             }
