@@ -13,7 +13,7 @@ use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_net::ConnectionContext;
-use barnabas_replication::{BrokerFailures, CLOSE_SPREAD_MS, NodeId, Remedy};
+use barnabas_replication::{BrokerFailures, CLOSE_SPREAD_MS, NodeId, Remedy, Turn};
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_wire::{ApiKey, Uuid};
 use futures::task::AtomicWaker;
@@ -49,6 +49,8 @@ pub(crate) struct Client {
     is_exempt: AtomicBool,
     /// Whether it has sent Metadata, Produce or Fetch, as connections to coordinators rarely do.
     is_in_use: AtomicBool,
+    /// When it last sent Produce or Fetch.
+    busy_ms: AtomicI64,
     /// When it last got a Metadata response.
     informed_ms: AtomicI64,
     is_recalled: AtomicBool,
@@ -75,6 +77,7 @@ impl Failover {
             listener: Arc::clone(&connection.listener),
             is_exempt: AtomicBool::new(remedy == Remedy::Hold),
             is_in_use: AtomicBool::new(false),
+            busy_ms: AtomicI64::new(i64::MIN),
             informed_ms: AtomicI64::new(i64::MIN),
             is_recalled: AtomicBool::new(false),
             connection: AtomicWaker::new(),
@@ -134,8 +137,8 @@ impl Failover {
             let rank = survivors().zip(0..).find(|(broker, _)| broker.id == self.node_id);
             let Some((_, rank)) = rank.filter(|_| self.is_enabled) else { break };
             let count = u32::try_from(survivors().count()).unwrap_or(u32::MAX);
-            for turn_ms in self.failures().fenced(NodeId(failed), rank, count, now_ms) {
-                machine::spawn(Arc::clone(self).close_clients(failed, now_ms, turn_ms - now_ms));
+            for turn in self.failures().fenced(NodeId(failed), rank, count, now_ms) {
+                machine::spawn(Arc::clone(self).close_clients(failed, now_ms, turn));
             }
         }
     }
@@ -149,19 +152,19 @@ impl Failover {
 
     /// A client that another survivor has closed refreshes its metadata over a remaining
     /// connection, which is then spared.
-    async fn close_clients(self: Arc<Self>, failed: i32, fenced_ms: i64, delay_ms: i64) {
-        sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
+    async fn close_clients(self: Arc<Self>, failed: i32, fenced_ms: i64, turn: Turn) {
+        sleep(Duration::from_millis(turn.start_ms.abs_diff(fenced_ms))).await;
         let clients = Vec::from_iter(self.clients.lock().unpoisoned().values().cloned());
         let mut closed = 0;
         for step in clients.chunks(clients.len().div_ceil(CLOSE_STEPS).max(1)) {
-            let image = self.image.load_full();
-            let has_crashed =
-                self.failures().has_crashed(NodeId(failed), self.clock.monotonic_ms());
+            let (image, now_ms) = (self.image.load_full(), self.clock.monotonic_ms());
+            let has_crashed = self.failures().has_crashed(NodeId(failed), now_ms);
             if has_crashed || is_active(&image, failed) {
                 break;
             }
             for client in step {
                 if client.informed_ms.load(Ordering::Relaxed) <= fenced_ms
+                    && turn.closes(now_ms.saturating_sub(client.busy_ms.load(Ordering::Relaxed)))
                     && client.may_close(&image)
                 {
                     client.recall();
@@ -183,11 +186,13 @@ impl Failover {
 impl Client {
     /// Records a request. The client repeats only some kinds if they are not answered, and a
     /// share consumer would lose its records.
-    pub(crate) fn sent(&self, key: ApiKey) {
+    pub(crate) fn sent(&self, key: ApiKey, now_ms: i64) {
         match key {
-            ApiKey::Fetch | ApiKey::Metadata | ApiKey::Produce => {
+            ApiKey::Fetch | ApiKey::Produce => {
                 self.is_in_use.store(true, Ordering::Relaxed);
+                self.busy_ms.store(now_ms, Ordering::Relaxed);
             }
+            ApiKey::Metadata => self.is_in_use.store(true, Ordering::Relaxed),
             ApiKey::ApiVersions
             | ApiKey::FindCoordinator
             | ApiKey::GetTelemetrySubscriptions

@@ -34,6 +34,19 @@ async fn is_open(client: &mut Client) -> bool {
     client.frame().await.is_ok()
 }
 
+/// Keeps the connection busy, because only the first survivor closes an idle one.
+async fn fetch_until_closed(client: &mut Client) {
+    let closed = async {
+        loop {
+            client.send(15, &FetchRequest { max_wait_ms: 0, ..fetch(-1, 0) }).await;
+            if client.frame().await.is_err() {
+                break;
+            }
+        }
+    };
+    tokio::time::timeout(TIMEOUT, closed).await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closes_only_connections_that_gain_and_lose_nothing() {
     let cluster = Cluster::start(&[]).await;
@@ -46,6 +59,7 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
         connect(&cluster, 0, CURRENT).await,
         connect(&cluster, 1, CURRENT).await,
         connect(&cluster, 1, CURRENT).await,
+        connect(&cluster, 2, CURRENT).await,
     ];
     spared[3].call(4, &ListGroupsRequest::default()).await;
     let produce = requests::produce(TOPIC, TOPIC_ID, 0, batch(b"unacknowledged"));
@@ -55,7 +69,8 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
     cluster.until("it waits", |it| it.node(1).replicas.partitions.waiters.len().0 > 0).await;
     fail_leader(&cluster, &[]).await;
     closed.receive::<FetchRequest>(15, id).await;
-    assert!(closed.is_closed().await && last.is_closed().await);
+    assert!(closed.is_closed().await);
+    fetch_until_closed(&mut last).await;
     for (index, client) in spared.iter_mut().enumerate() {
         assert!(is_open(client).await, "{index}");
     }
@@ -81,7 +96,7 @@ async fn sole_survivor_controlled_shutdown_and_switch_close_nothing() {
     // The second survivor of the control has its turn after those.
     let mut last = connect(&control, 2, CURRENT).await;
     fail_leader(&control, &[]).await;
-    assert!(last.is_closed().await);
+    fetch_until_closed(&mut last).await;
     for (index, client) in clients.iter_mut().enumerate() {
         assert!(is_open(client).await, "{index}");
     }
