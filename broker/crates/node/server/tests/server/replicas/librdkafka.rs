@@ -10,6 +10,10 @@ use crate::support::{Client, records, requests};
 
 const CURRENT: (&str, &str) = ("librdkafka", "2.16.0");
 
+async fn enabled() -> Cluster {
+    Cluster::start_with(&[], &[("barnabas.client.failover.enable", "true")]).await
+}
+
 async fn connect(cluster: &Cluster, broker: i32, (name, version): (&str, &str)) -> Client {
     let address = ([127, 0, 0, 1], cluster.address(broker).port).into();
     let mut client = Client::connect(address, TIMEOUT).await;
@@ -49,7 +53,7 @@ async fn fetch_until_closed(client: &mut Client) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closes_only_connections_that_gain_and_lose_nothing() {
-    let cluster = Cluster::start(&[]).await;
+    let cluster = enabled().await;
     let mut closed = connect(&cluster, 1, CURRENT).await;
     let waiting = FetchRequest { max_wait_ms: i32::MAX, ..fetch(-1, 0) };
     let mut last = connect(&cluster, 2, CURRENT).await;
@@ -77,10 +81,9 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sole_survivor_controlled_shutdown_and_switch_close_nothing() {
-    let (control, sole, planned) =
-        (Cluster::start(&[]).await, Cluster::start(&[]).await, Cluster::start(&[]).await);
-    let disabled = Cluster::start_with(&[], &[("barnabas.client.failover.enable", "false")]).await;
+async fn sole_survivor_controlled_shutdown_and_default_config_close_nothing() {
+    let (control, sole, planned) = (enabled().await, enabled().await, enabled().await);
+    let disabled = Cluster::start(&[]).await;
     let shutdown = BrokerRegistrationChangeRecord {
         broker_id: 0,
         broker_epoch: records::epoch_of(0),
