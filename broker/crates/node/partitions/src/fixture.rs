@@ -14,7 +14,7 @@ use barnabas_runtime::SystemClock;
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
 
-use crate::{LogDir, PartitionKey, Partitions};
+use crate::{LogDir, PartitionKey, Partitions, Replica};
 
 pub(crate) const DIR: &str = "/data";
 pub(crate) const DIR_ID: Uuid = Uuid([7; 16]);
@@ -82,4 +82,13 @@ pub(crate) async fn apply_records(
     let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
     let (image, changes) = delta.finish(provenance);
     partitions.apply(&image, &changes).await;
+}
+
+/// Starts a broker that leads [`KEY`] with this ISR.
+pub(crate) async fn leader(isr: &[i32]) -> (Arc<Partitions>, Arc<Replica>) {
+    let partitions = start(&SimDisk::new(1), Vec::new());
+    partitions.set_started();
+    apply(&partitions, DIR_ID, isr).await;
+    let replica = partitions.get(&KEY).unwrap();
+    (partitions, replica)
 }

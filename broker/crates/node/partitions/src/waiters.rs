@@ -61,7 +61,7 @@ impl Waiters {
         deadline_ms: i64,
     ) {
         let watch = Watch::default();
-        let alarm = watch.expect(missing_bytes);
+        let alarm = watch.arm(missing_bytes);
         for (replica, read) in reads {
             replica.watch(&watch, Interest::COMMITTED, read);
         }

@@ -35,7 +35,7 @@ struct State {
 #[derive(Debug)]
 pub(super) struct FetchToken(oneshot::Sender<Self>);
 
-/// The end of a wait that [`Watch::expect`] has begun.
+/// The end of a wait that [`Watch::arm`] has begun.
 #[derive(Debug)]
 pub struct Alarm(pub(super) oneshot::Receiver<FetchToken>);
 
@@ -87,7 +87,7 @@ impl Watch {
 
     /// Begins a wait for `missing_bytes` more, or for a change that needs a read. Ends any earlier
     /// wait. Call before watching partitions, so that their growth since the read counts.
-    pub fn expect(&self, missing_bytes: u64) -> Alarm {
+    pub fn arm(&self, missing_bytes: u64) -> Alarm {
         let (token, alarm) = oneshot::channel();
         let mut state = self.0.state();
         state.missing_bytes = missing_bytes.max(1);
@@ -95,7 +95,7 @@ impl Watch {
         Alarm(alarm)
     }
 
-    /// Whether the bytes of the last [`Self::expect`] have arrived.
+    /// Whether the bytes of the last [`Self::arm`] have arrived.
     #[must_use]
     pub fn is_filled(&self) -> bool {
         self.0.state().missing_bytes == 0

@@ -220,9 +220,7 @@ impl<'a> CoreMut<'a> {
         if after == before && !ends_watches {
             return;
         }
-        let unreplicated =
-            after.bytes.log_end_bytes.saturating_sub(after.bytes.high_watermark_bytes);
-        self.wake_ups.are_relayed = !has_committed && unreplicated <= RELAY_MAX_BYTES;
+        self.wake_ups.are_relayed = !has_committed && after.bytes.unreplicated() <= RELAY_MAX_BYTES;
         watchers.retain_mut(|watcher| {
             let growth = (!ends_watches).then(|| watcher.bound.growth(&before, &after));
             if !matches!(growth, Some(Growth::None | Growth::HighWatermark)) {

@@ -18,6 +18,14 @@ pub struct ReadableBytes {
     pub high_watermark_bytes: u64,
 }
 
+impl ReadableBytes {
+    /// Bytes above the high watermark.
+    #[must_use]
+    pub fn unreplicated(self) -> u64 {
+        self.log_end_bytes.saturating_sub(self.high_watermark_bytes)
+    }
+}
+
 /// The ends of a log, which decide what its readers can fetch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogEnds {

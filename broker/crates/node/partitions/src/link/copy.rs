@@ -72,8 +72,7 @@ impl Replica {
         }
         let (leader_epoch, log_start) = (core.leader_epoch().0, self.log.start_offset());
         let is_ready = leader_epoch >= epoch_floor && self.check_history(&core).is_ok();
-        let progress = core.ends().bytes;
-        let unreplicated = progress.log_end_bytes.saturating_sub(progress.high_watermark_bytes);
+        let unreplicated = core.ends().bytes.unreplicated();
         // The byte counters still include truncated records.
         let keeps_up =
             unreplicated < UNREPLICATED_BYTES_MAX || core.high_watermark() == core.end_offset();

@@ -2,22 +2,13 @@ use std::pin::pin;
 use std::task::Poll;
 
 use barnabas_replication::LeaderEpoch;
-use barnabas_storage::SimDisk;
 use futures::poll;
 
 use super::*;
 use crate::Partitions;
-use crate::fixture::{self, DIR_ID, KEY};
+use crate::fixture::{self, KEY};
 
 const NEVER: i64 = i64::MAX;
-
-async fn start(isr: &[i32]) -> (Arc<Partitions>, Arc<Replica>) {
-    let partitions = fixture::start(&SimDisk::new(1), Vec::new());
-    partitions.set_started();
-    fixture::apply(&partitions, DIR_ID, isr).await;
-    let replica = partitions.get(&KEY).unwrap();
-    (partitions, replica)
-}
 
 async fn produce(partitions: &Partitions, offsets: &[i64], deadline_ms: i64) -> Vec<AckOutcome> {
     let replicas = vec![partitions.get(&KEY).unwrap(); offsets.len()];
@@ -46,7 +37,7 @@ fn assert_no_waits(partitions: &Partitions, replica: &Replica) {
 
 #[tokio::test]
 async fn cancellation_removes_only_own_entries() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let mut kept = pin!(produce(&partitions, &[1], NEVER));
     assert!(poll!(&mut kept).is_pending());
     {
@@ -64,7 +55,7 @@ async fn cancellation_removes_only_own_entries() {
 
 #[tokio::test]
 async fn deadline_expires_only_pending_partitions() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let outcomes = produce(&partitions, &[0, 1], 0).await;
     assert_eq!(outcomes, [AckOutcome::Acknowledged, AckOutcome::TimedOut]);
     partitions.waiters.committed([], 1, 0).await;
@@ -74,7 +65,7 @@ async fn deadline_expires_only_pending_partitions() {
 #[tokio::test]
 async fn produce_waits_for_all_partitions_and_keeps_their_outcomes() {
     use AckOutcome::{Acknowledged, LeadershipLost, NotEnoughReplicas};
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let mut waiting = pin!(produce(&partitions, &[30, 10, 20], NEVER));
     assert!(poll!(&mut waiting).is_pending());
     settle(&replica, 19, Ack::Done);
@@ -87,7 +78,7 @@ async fn produce_waits_for_all_partitions_and_keeps_their_outcomes() {
 
 #[tokio::test]
 async fn acknowledgement_visits_one_pending_produce() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let offsets: Vec<i64> = (1..=1_000).rev().collect();
     let mut waiting = pin!(produce(&partitions, &offsets, NEVER));
     assert!(poll!(&mut waiting).is_pending());
@@ -96,6 +87,6 @@ async fn acknowledgement_visits_one_pending_produce() {
 
 #[tokio::test]
 async fn notices_leader_change_from_before_wait() {
-    let (partitions, _) = start(&[2, 1]).await;
+    let (partitions, _) = fixture::leader(&[2, 1]).await;
     assert_eq!(produce(&partitions, &[1], 0).await, [AckOutcome::LeadershipLost]);
 }

@@ -1,25 +1,14 @@
-use std::sync::Arc;
-
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::{FetchBound, NodeId, SessionPosition, SessionWatch};
-use barnabas_storage::SimDisk;
 use futures::poll;
 use tokio::sync::oneshot::error::TryRecvError;
 
 use super::*;
-use crate::fixture::{self, DIR_ID, KEY};
+use crate::fixture::{self, KEY};
 use crate::{Alarm, Partitions, Produced};
 
 const FOLLOWER: Interest = Interest { bound: FetchBound::LogEnd, ..Interest::COMMITTED };
 const IDLE_CONSUMER: Interest = Interest { idle_offset: Some(0), ..Interest::COMMITTED };
-
-async fn start(isr: &[i32]) -> (Arc<Partitions>, Arc<Replica>) {
-    let partitions = fixture::start(&SimDisk::new(1), Vec::new());
-    partitions.set_started();
-    fixture::apply(&partitions, DIR_ID, isr).await;
-    let replica = partitions.get(&KEY).unwrap();
-    (partitions, replica)
-}
 
 fn read(replica: &Replica) -> ReadResult {
     replica.redirected(NodeId(1))
@@ -34,7 +23,7 @@ fn append(partitions: &Partitions) -> Produced {
 
 fn wait(replica: &Replica, interest: Interest, missing_bytes: u64) -> (Watch, Alarm) {
     let watch = Watch::default();
-    let alarm = watch.expect(missing_bytes);
+    let alarm = watch.arm(missing_bytes);
     replica.watch(&watch, interest, &read(replica));
     (watch, alarm)
 }
@@ -49,7 +38,7 @@ fn watchers(replica: &Replica) -> usize {
 
 #[tokio::test]
 async fn append_wakes_followers_when_the_request_says_so_and_consumers_when_committed() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let (_follower, mut follower) = wait(&replica, FOLLOWER, 1);
     let (idle, mut consumer) = wait(&replica, IDLE_CONSUMER, 1);
     let produced = append(&partitions);
@@ -64,7 +53,7 @@ async fn append_wakes_followers_when_the_request_says_so_and_consumers_when_comm
 
 #[tokio::test]
 async fn follower_learns_high_watermark_without_waking_and_still_wakes_for_records() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     append(&partitions);
     let (watch, mut alarm) = wait(&replica, FOLLOWER, 1);
     replica.core_mut().log_start_moved(1);
@@ -76,21 +65,21 @@ async fn follower_learns_high_watermark_without_waking_and_still_wakes_for_recor
 
 #[tokio::test]
 async fn change_between_requests_ends_the_next_wait_until_it_is_taken() {
-    let (partitions, replica) = start(&[1]).await;
+    let (partitions, replica) = fixture::leader(&[1]).await;
     let watch = Watch::default();
     assert!(replica.watch(&watch, IDLE_CONSUMER, &read(&replica)));
     append(&partitions);
-    assert!(has_rung(&mut watch.expect(1_000)));
+    assert!(has_rung(&mut watch.arm(1_000)));
     assert_eq!(watch.take_changed().len(), 1);
-    assert!(!has_rung(&mut watch.expect(1_000)));
+    assert!(!has_rung(&mut watch.arm(1_000)));
 }
 
 #[tokio::test]
 async fn sums_bytes_from_before_and_during_wait() {
-    let ((one, first), (other, second)) = (start(&[1]).await, start(&[1]).await);
+    let ((one, first), (other, second)) = (start(&[1]).await, fixture::leader(&[1]).await);
     let (before, watch) = (read(&first), Watch::default());
     let bytes = append(&one).info.bytes;
-    let mut alarm = watch.expect(3 * bytes);
+    let mut alarm = watch.arm(3 * bytes);
     assert!(!first.watch(&watch, IDLE_CONSUMER, &before));
     second.watch(&watch, Interest::COMMITTED, &read(&second));
     append(&other);
@@ -101,7 +90,7 @@ async fn sums_bytes_from_before_and_during_wait() {
 
 #[tokio::test]
 async fn notices_leader_change_and_removal_from_before_wait() {
-    let (_partitions, replica) = start(&[2, 1]).await;
+    let (_partitions, replica) = fixture::leader(&[2, 1]).await;
     let any_replica = Interest { leader_only: false, ..IDLE_CONSUMER };
     assert!(has_rung(&mut wait(&replica, IDLE_CONSUMER, 1).1));
     assert!(!has_rung(&mut wait(&replica, any_replica, 1).1));
@@ -113,7 +102,7 @@ async fn notices_leader_change_and_removal_from_before_wait() {
 
 #[tokio::test]
 async fn replaced_position_is_reported() {
-    let (_partitions, replica) = start(&[1]).await;
+    let (_partitions, replica) = fixture::leader(&[1]).await;
     let (watch, _alarm) = wait(&replica, IDLE_CONSUMER, 1);
     replica.watch(&watch, IDLE_CONSUMER, &read(&replica));
     assert_eq!(watch.take_changed(), []);
@@ -124,7 +113,7 @@ async fn replaced_position_is_reported() {
 
 #[tokio::test]
 async fn finished_fetches_do_not_accumulate_in_a_quiet_partition() {
-    let (_partitions, replica) = start(&[1]).await;
+    let (_partitions, replica) = fixture::leader(&[1]).await;
     let kept: Vec<_> = (0..100).map(|_| wait(&replica, Interest::COMMITTED, 1)).collect();
     (0..10_000).for_each(|_| drop(wait(&replica, Interest::COMMITTED, 1)));
     assert!(watchers(&replica) <= 2 * kept.len());
@@ -134,7 +123,7 @@ async fn finished_fetches_do_not_accumulate_in_a_quiet_partition() {
 
 #[tokio::test]
 async fn relays_wakeup_on_resume_and_on_cancellation() {
-    let (partitions, replica) = start(&[1, 2]).await;
+    let (partitions, replica) = fixture::leader(&[1, 2]).await;
     let mut fetches: [_; 5] = std::array::from_fn(|_| {
         Box::pin(async {
             let (_watch, alarm) = wait(&replica, FOLLOWER, 1);

@@ -112,7 +112,7 @@ async fn wait(
     while let Some(missing_bytes) = fetch.missing_bytes(plan, round) {
         ctx.mark_waiting();
         since.get_or_insert_with(Instant::now);
-        let alarm = plan.watch.get_or_insert_default().expect(missing_bytes);
+        let alarm = plan.watch.get_or_insert_default().arm(missing_bytes);
         fetch.watch_all(plan, round);
         let has_time = tokio::select! {
             biased;
