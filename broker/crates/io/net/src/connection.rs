@@ -18,6 +18,7 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
+use crate::response_memory::ResponseCharge;
 use crate::sockets::Socket;
 use crate::tenant_shares::{TENANT_SLICE, TenantShare, TenantShares};
 use crate::wake_filter::WakeFilter;
@@ -174,6 +175,7 @@ struct Connection {
     /// Running requests whose responses will be discarded.
     orphans: Vec<Pending>,
     outbox: Outbox,
+    charge: ResponseCharge,
     timer: Pin<Box<Sleep>>,
     /// Time of the last read, write or unmute.
     active: Instant,
@@ -274,6 +276,7 @@ impl Connection {
         let armed = active + limits.max_idle;
         let memory = connections.request_memory(context.is_internal);
         let socket = connections.sockets.add(stream, context.role);
+        let charge = ResponseCharge::new(&connections.response_memory, context.is_encrypted);
         let session = service.connect(context);
         let mut input = FrameBuffer::for_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
@@ -297,6 +300,7 @@ impl Connection {
             requests: VecDeque::new(),
             orphans: Vec::new(),
             outbox: Outbox::default(),
+            charge,
             timer: Box::pin(sleep_until(armed)),
             active,
             armed,
@@ -405,6 +409,7 @@ impl Connection {
                 self.active = Instant::now();
                 self.session.record_sent(self.outbox.sent() - before);
             }
+            self.charge.set(written.is_pending().then(|| self.unsent()));
             if let Poll::Ready(result) = written {
                 result?;
             }
@@ -421,6 +426,10 @@ impl Connection {
             if self.finished() {
                 return Err(match self.draining {
                     Some(Drain::Stop) => CloseReason::Stopped,
+                    Some(Drain::Recall) if self.session.poll_recalled(cx).is_pending() => {
+                        self.draining = None;
+                        continue;
+                    }
                     Some(Drain::Recall) => CloseReason::Recalled,
                     None => CloseReason::Closed,
                 });

@@ -11,7 +11,7 @@ use crate::sockets::Sockets;
 use crate::tenant_shares::TenantShares;
 use crate::{
     Admission, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, LogRateLimiter,
-    RequestMemory,
+    RequestMemory, ResponseMemory,
 };
 
 /// Dropped connections that are logged per address and window.
@@ -34,6 +34,8 @@ pub struct Connections {
     pub internal_memory: Arc<RequestMemory>,
     /// Memory for partial requests from unauthenticated clients.
     pub(super) unauthenticated_memory: Arc<RequestMemory>,
+    /// Memory of unsent responses.
+    pub response_memory: Arc<ResponseMemory>,
     pub(super) sockets: Arc<Sockets>,
     pub(super) tenants: Arc<TenantShares>,
     /// CPU time for the handshakes of clients.
@@ -70,6 +72,7 @@ impl Connections {
             client_memory: Arc::new(RequestMemory::new(queued_bytes)),
             internal_memory: Arc::new(RequestMemory::new(queued_bytes)),
             unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),
+            response_memory: ResponseMemory::new(memory_limit),
             sockets: Arc::default(),
             client_handshakes: HandshakeBudget::default(),
             internal_handshakes: HandshakeBudget::default(),

@@ -88,7 +88,7 @@ pub trait Session: Debug + Send + Sync {
     }
 
     /// Ready when the connection must stop reading, respond to the requests that have started, and
-    /// close.
+    /// close. It stays open if this is no longer ready after the last response.
     fn poll_recalled(&self, _cx: &mut Context<'_>) -> Poll<()> {
         Poll::Pending
     }

@@ -1,4 +1,4 @@
-//! Tests for request time accounting and throttling.
+//! Tests for accounting, throttling and the end of a connection.
 
 use std::fmt::Display;
 use std::io::IoSlice;
@@ -14,7 +14,7 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use super::*;
-use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing};
+use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing, ResponseMemory};
 
 /// Minimum duration of each read and write on a [`SlowStream`].
 const TRANSFER: Duration = Duration::from_millis(10);
@@ -204,13 +204,30 @@ impl Session for DelayedService {
         self.1.as_deref() == Some("rejected")
     }
 
+    fn poll_recalled(&self, _: &mut Context<'_>) -> Poll<()> {
+        let has_acted = self.0.load(Ordering::Relaxed) > 0;
+        if self.1.as_deref() == Some("recalled") && !has_acted {
+            Poll::Ready(())
+        } else {
+            Poll::Pending
+        }
+    }
+
     fn inherited_throttle(&self) -> Duration {
         Duration::from_secs(u64::from(self.1.as_deref() == Some("throttled")))
     }
 }
 
 fn connect(service: impl Service + 'static) -> DuplexStream {
-    let (client, server) = tokio::io::duplex(1024);
+    connect_to(Connections::new(Limits::default(), ConnectionLimits::default()), 1024, service)
+}
+
+fn connect_to(
+    connections: Connections,
+    buffer_bytes: usize,
+    service: impl Service + 'static,
+) -> DuplexStream {
+    let (client, server) = tokio::io::duplex(buffer_bytes);
     let context = ConnectionContext {
         listener: "PLAINTEXT".into(),
         role: ListenerRole::Broker,
@@ -223,7 +240,6 @@ fn connect(service: impl Service + 'static) -> DuplexStream {
         busy: BusyTime::default(),
     };
     tokio::spawn(async move {
-        let connections = Connections::new(Limits::default(), ConnectionLimits::default());
         let (_running, stop) = watch::channel(false);
         serve(Box::new(SlowStream(server)), context, &connections, &service, stop).await;
     });
@@ -382,4 +398,35 @@ async fn new_connection_inherits_throttle_of_tenant() {
     client.write_all(&frames(&[[0, 1, HANGS_UP]])).await.unwrap();
     assert!(client.read_u8().await.is_err());
     assert_eq!((started.elapsed().as_secs(), service.0.load(Ordering::Relaxed)), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn request_that_completes_during_a_recall_can_end_it() {
+    let service = DelayedService(Arc::default(), Some("recalled".into()));
+    let mut client = connect(service.clone());
+    for _ in 0..2 {
+        client.write_all(&frames(&[[5, 0, SUCCEEDS]])).await.unwrap();
+        sleep(Duration::from_secs(60)).await;
+    }
+    assert_eq!(service.0.load(Ordering::Relaxed), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unread_responses_shrink_fetches_until_they_are_read_or_dropped() {
+    for is_read in [true, false] {
+        let memory = ResponseMemory::new(Some(1_024));
+        let mut connections = Connections::new(Limits::default(), ConnectionLimits::default());
+        connections.response_memory = Arc::clone(&memory);
+        let mut client = connect_to(connections, 4, ChargingService::default());
+        client.write_all(&request()).await.unwrap();
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(memory.fetch_bytes_max(), 128 << 10);
+        if is_read {
+            client.read_u64().await.unwrap();
+        } else {
+            drop(client);
+        }
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(memory.fetch_bytes_max(), usize::MAX);
+    }
 }

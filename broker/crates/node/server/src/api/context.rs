@@ -193,9 +193,10 @@ impl RequestContext {
         self.node.security.quotas.charge(self.requester(), usage, &self.state.quotas)
     }
 
-    /// The fetch size above which the client would always be throttled.
+    /// The fetch size above which the client would always be throttled, or memory is short.
     pub(super) fn fetch_bytes_max(&self) -> usize {
-        self.node.security.quotas.fetch_bytes_max(self.requester(), &self.state.quotas)
+        let quota = self.node.security.quotas.fetch_bytes_max(self.requester(), &self.state.quotas);
+        quota.min(self.node.connections.response_memory.fetch_bytes_max())
     }
 
     /// A limit of the client's tenant.

@@ -103,6 +103,14 @@ impl<'a> Fetch<'a> {
         true
     }
 
+    /// Memory can run short while the fetch waits.
+    fn max_bytes_now(&self) -> usize {
+        match self.follower {
+            Some(_) => self.max_bytes,
+            None => self.max_bytes.min(self.node.connections.response_memory.fetch_bytes_max()),
+        }
+    }
+
     fn remote_deadline_ms(&self) -> i64 {
         let timeouts = self.node.replicas.partitions.remote_timeouts();
         timeouts.map_or(self.deadline_ms, |timeouts| self.ctx.received_ms + timeouts.fetch_ms)
@@ -153,7 +161,7 @@ impl<'a> Fetch<'a> {
     /// unchanged partitions.
     pub(super) async fn read(&self, plan: &SessionPlan, round: &mut Vec<FetchedPartition>) {
         let image = self.node.cluster.image.load();
-        let mut budget = ResponseBudget::new(self.max_bytes);
+        let mut budget = ResponseBudget::new(self.max_bytes_now());
         round.reserve(plan.partitions.len() - round.len());
         let (mut last, mut topic) = (None, Err(ErrorCode::UNKNOWN_TOPIC_ID));
         for (index, (key, requested)) in plan.partitions.iter().enumerate() {
