@@ -77,7 +77,6 @@ fn add_listener(node: &Node, certificates: &Certificates) -> Result<String> {
         "sasl.enabled.mechanisms=SCRAM-SHA-512".to_owned(),
         format!("listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={SCRAM_LOGIN};"),
         "ssl.keystore.type=PEM".to_owned(),
-        "barnabas.client.failover.enable=true".to_owned(),
         format!("ssl.keystore.location={}", certificates.key_store(OWNER).display()),
     ])?;
     Ok(address)

@@ -51,9 +51,10 @@ pub(crate) struct Client {
     is_in_use: AtomicBool,
     /// When it last sent Produce or Fetch.
     busy_ms: AtomicI64,
-    /// When it last got a Metadata response.
-    informed_ms: AtomicI64,
-    is_recalled: AtomicBool,
+    /// The newest metadata offset that a Metadata response has shown it.
+    informed_offset: AtomicI64,
+    /// It has to close unless it is informed of this offset.
+    recalled_offset: AtomicI64,
     connection: AtomicWaker,
     fetches: Notify,
 }
@@ -78,8 +79,8 @@ impl Failover {
             is_exempt: AtomicBool::new(remedy == Remedy::Hold),
             is_in_use: AtomicBool::new(false),
             busy_ms: AtomicI64::new(i64::MIN),
-            informed_ms: AtomicI64::new(i64::MIN),
-            is_recalled: AtomicBool::new(false),
+            informed_offset: AtomicI64::new(i64::MIN),
+            recalled_offset: AtomicI64::new(i64::MIN),
             connection: AtomicWaker::new(),
             fetches: Notify::new(),
         });
@@ -124,11 +125,6 @@ impl Failover {
         let _ = timeout(Duration::from_millis(left_ms.unsigned_abs()), fenced).await;
     }
 
-    /// Records that a client gets the current brokers.
-    pub(crate) fn inform(&self, client: &Client) {
-        client.informed_ms.store(self.clock.monotonic_ms(), Ordering::Relaxed);
-    }
-
     /// Schedules the closes for the leaders that the next `image` fences unexpectedly.
     pub(crate) fn before_image(self: &Arc<Self>, image: &Image, changes: &ImageChanges) {
         let (before, now_ms) = (self.image.load_full(), self.clock.monotonic_ms());
@@ -138,7 +134,8 @@ impl Failover {
             let Some((_, rank)) = rank.filter(|_| self.is_enabled) else { break };
             let count = u32::try_from(survivors().count()).unwrap_or(u32::MAX);
             for turn in self.failures().fenced(NodeId(failed), rank, count, now_ms) {
-                machine::spawn(Arc::clone(self).close_clients(failed, now_ms, turn));
+                let offset = image.provenance.offset;
+                machine::spawn(Arc::clone(self).close_clients(failed, offset, now_ms, turn));
             }
         }
     }
@@ -150,9 +147,8 @@ impl Failover {
         }
     }
 
-    /// A client that another survivor has closed refreshes its metadata over a remaining
-    /// connection, which is then spared.
-    async fn close_clients(self: Arc<Self>, failed: i32, fenced_ms: i64, turn: Turn) {
+    /// Recalls the connections that have not heard of the fencing at metadata `offset`.
+    async fn close_clients(self: Arc<Self>, failed: i32, offset: i64, fenced_ms: i64, turn: Turn) {
         sleep(Duration::from_millis(turn.start_ms.abs_diff(fenced_ms))).await;
         let clients = Vec::from_iter(self.clients.lock().unpoisoned().values().cloned());
         let mut closed = 0;
@@ -163,11 +159,11 @@ impl Failover {
                 break;
             }
             for client in step {
-                if client.informed_ms.load(Ordering::Relaxed) <= fenced_ms
+                if !client.is_informed(offset)
                     && turn.closes(now_ms.saturating_sub(client.busy_ms.load(Ordering::Relaxed)))
                     && client.may_close(&image)
                 {
-                    client.recall();
+                    client.recall(offset);
                     closed += 1;
                 }
             }
@@ -207,6 +203,12 @@ impl Client {
         }
     }
 
+    /// Records a Metadata response, which also ends a recall. The client then counts the silent
+    /// broker as down, so this connection may be its only one.
+    pub(crate) fn inform(&self, image: &Image) {
+        self.informed_offset.fetch_max(image.provenance.offset, Ordering::Relaxed);
+    }
+
     /// Keeps the connection open, whichever broker fails.
     pub(crate) fn exempt(&self) {
         self.is_exempt.store(true, Ordering::Relaxed);
@@ -227,8 +229,13 @@ impl Client {
     }
 
     fn has_to_close(&self) -> bool {
-        // A request may have started since the recall was decided.
-        self.is_recalled.load(Ordering::Acquire) && !self.is_exempt.load(Ordering::Relaxed)
+        // A request may have run since the recall was decided.
+        !self.is_informed(self.recalled_offset.load(Ordering::Acquire))
+            && !self.is_exempt.load(Ordering::Relaxed)
+    }
+
+    fn is_informed(&self, offset: i64) -> bool {
+        self.informed_offset.load(Ordering::Relaxed) >= offset
     }
 
     /// A sole survivor does not close, because applications treat `ALL_BROKERS_DOWN` as fatal.
@@ -241,8 +248,8 @@ impl Client {
             && survivors.nth(1).is_some()
     }
 
-    fn recall(&self) {
-        self.is_recalled.store(true, Ordering::Release);
+    fn recall(&self, offset: i64) {
+        self.recalled_offset.fetch_max(offset, Ordering::Release);
         self.fetches.notify_waiters();
         self.connection.wake();
     }

@@ -25,7 +25,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
         "barnabas.client.failover.enable",
         ConfigType::Boolean,
-        "false",
+        "true",
         "Whether this broker helps librdkafka clients to find new leaders when another broker \
          fails: it delays Metadata after a crash, and closes their connections if a broker \
          falls silent. Not a config of Apache Kafka.",

@@ -65,14 +65,18 @@ async fn prepare(ctx: &RequestContext, mut request: MetadataRequest) -> Prepared
         }
         None => BTreeSet::new(),
     };
-    if let Some(client) = ctx.failover_client() {
+    let client = ctx.failover_client();
+    if client.is_some() {
         let is_leader = |image: &Image, id| {
             any_topic(image, &request, |topic| topic.partitions.values().any(|it| it.leader == id))
         };
         failover.hold(is_leader).await;
-        failover.inform(client);
     }
-    Prepared { request, image: cluster.image.load_full(), violations }
+    let image = cluster.image.load_full();
+    if let Some(client) = client {
+        client.inform(&image);
+    }
+    Prepared { request, image, violations }
 }
 
 /// Whether `holds` for one of the requested topics that exist.

@@ -10,10 +10,6 @@ use crate::support::{Client, records, requests};
 
 const CURRENT: (&str, &str) = ("librdkafka", "2.16.0");
 
-async fn enabled() -> Cluster {
-    Cluster::start_with(&[], &[("barnabas.client.failover.enable", "true")]).await
-}
-
 async fn connect(cluster: &Cluster, broker: i32, (name, version): (&str, &str)) -> Client {
     let address = ([127, 0, 0, 1], cluster.address(broker).port).into();
     let mut client = Client::connect(address, TIMEOUT).await;
@@ -53,7 +49,7 @@ async fn fetch_until_closed(client: &mut Client) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closes_only_connections_that_gain_and_lose_nothing() {
-    let cluster = enabled().await;
+    let cluster = Cluster::start(&[]).await;
     let mut closed = connect(&cluster, 1, CURRENT).await;
     let waiting = FetchRequest { max_wait_ms: i32::MAX, ..fetch(-1, 0) };
     let mut last = connect(&cluster, 2, CURRENT).await;
@@ -80,10 +76,28 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
     }
 }
 
+/// librdkafka would count both this broker and the silent one as down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sole_survivor_controlled_shutdown_and_default_config_close_nothing() {
-    let (control, sole, planned) = (enabled().await, enabled().await, enabled().await);
-    let disabled = Cluster::start(&[]).await;
+async fn connection_stays_open_if_its_last_response_omits_the_silent_broker() {
+    let cluster = Cluster::start(&[]).await;
+    let mut client = connect(&cluster, 1, CURRENT).await;
+    let fetched = client.send(15, &FetchRequest { max_wait_ms: i32::MAX, ..fetch(-1, 0) }).await;
+    let refreshed = client.send(12, &MetadataRequest::default()).await;
+    cluster.until("it waits", |it| it.node(1).replicas.partitions.waiters.len().0 > 0).await;
+    // Broker 1 does not become the leader, so only the recall ends the fetch.
+    let elected = PartitionChangeRecord { isr: Some(vec![2]), ..records::leader(TOPIC_ID, 0, 2) };
+    cluster.publish(&[fence(0), elected.into()]).await;
+    client.receive::<FetchRequest>(15, fetched).await;
+    let metadata = client.receive::<MetadataRequest>(12, refreshed).await;
+    assert!(metadata.brokers.iter().all(|broker| broker.node_id != 0));
+    assert!(is_open(&mut client).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sole_survivor_controlled_shutdown_and_switch_close_nothing() {
+    let (control, sole, planned) =
+        (Cluster::start(&[]).await, Cluster::start(&[]).await, Cluster::start(&[]).await);
+    let disabled = Cluster::start_with(&[], &[("barnabas.client.failover.enable", "false")]).await;
     let shutdown = BrokerRegistrationChangeRecord {
         broker_id: 0,
         broker_epoch: records::epoch_of(0),
