@@ -76,7 +76,8 @@ async fn change_between_requests_ends_the_next_wait_until_it_is_taken() {
 
 #[tokio::test]
 async fn sums_bytes_from_before_and_during_wait() {
-    let ((one, first), (other, second)) = (start(&[1]).await, fixture::leader(&[1]).await);
+    let ((one, first), (other, second)) =
+        (fixture::leader(&[1]).await, fixture::leader(&[1]).await);
     let (before, watch) = (read(&first), Watch::default());
     let bytes = append(&one).info.bytes;
     let mut alarm = watch.arm(3 * bytes);
