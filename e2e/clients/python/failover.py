@@ -7,6 +7,7 @@ all partitions, and prints their waits. After the end of the input it checks the
 """
 
 import json
+import math
 import select
 import sys
 import threading
@@ -54,6 +55,19 @@ class Writer:
             value = f"{self.name} {self.sent}"
             self.producer.produce(topic, value, partition=partition, on_delivery=self.delivered)
         self.sent += 1
+        self.producer.poll(0)
+
+
+class PausingWriter(Writer):
+    """Sends nothing from some time after the failure until the broker is back."""
+
+    def __init__(self, name, seconds):
+        super().__init__(name)
+        self.seconds, self.paused_at = seconds, math.inf
+
+    def step(self):
+        if time.monotonic() < self.paused_at:
+            super().step()
         self.producer.poll(0)
 
 
@@ -105,7 +119,10 @@ groups = {
     "idempotent": [Writer(f"idempotent-{it}", enable_idempotence=True) for it in range(3)],
     "default": [Writer(f"default-{it}") for it in range(3)],
 }
+# Around the fencing of a silent broker. They must not be left without connections.
+pausing = [PausingWriter(f"pausing-{it}", it) for it in (0, 2, 2.5, 3)]
 writers = [
+    *pausing,
     *groups["idempotent"],
     *groups["default"],
     # These have too few connections to the survivors to be helped, but must not be harmed.
@@ -147,6 +164,8 @@ print("ready", flush=True)
 run_until(has_input)
 sys.stdin.readline()
 count, failed_at = writers[0].sent + 1, time.monotonic()
+for writer in pausing:
+    writer.paused_at = failed_at + writer.seconds
 names = [it.name for it in groups["idempotent"]]
 run_until(lambda: sum(any(it.has(name, count) for name in names) for it in readers) >= 2)
 waits = {"consumer": time.monotonic() - failed_at}

@@ -19,8 +19,8 @@ const TURN_MS: i64 = 500;
 const TURNS_MIN: u32 = 6;
 /// The part of a turn over which the closes are spread.
 pub const CLOSE_SPREAD_MS: i64 = 250;
-/// A connection is idle after this long without Produce or Fetch: twice the default fetch wait.
-const IDLE_MS: i64 = 1_000;
+/// The part of a turn in which a connection may close.
+pub const CLOSE_WINDOW_MS: i64 = 450;
 /// One broker causes at most this many rounds of closes per [`ROUNDS_WINDOW_MS`].
 const ROUNDS_MAX: usize = 3;
 const ROUNDS_WINDOW_MS: i64 = 300_000;
@@ -54,23 +54,6 @@ impl Remedy {
     }
 }
 
-/// One survivor's time to close connections.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Turn {
-    /// When the closes begin.
-    pub start_ms: i64,
-    is_first: bool,
-}
-
-impl Turn {
-    /// Whether to close a connection that sent its last Produce or Fetch `idle_ms` ago. A client
-    /// does not reopen an idle one and counts that broker as down, so only one survivor may.
-    #[must_use]
-    pub fn closes(self, idle_ms: i64) -> bool {
-        self.is_first || idle_ms < IDLE_MS
-    }
-}
-
 /// The recent failures of other brokers.
 #[derive(Debug, Default)]
 pub struct BrokerFailures {
@@ -100,8 +83,9 @@ impl BrokerFailures {
     }
 
     /// Records the unplanned fencing of a leader that this broker follows. `rank` is its place
-    /// among the `survivors`. Returns its turns: none if the leader has crashed or is flapping.
-    pub fn fenced(&mut self, broker: NodeId, rank: u32, survivors: u32, now_ms: i64) -> Vec<Turn> {
+    /// among the `survivors`. Returns the starts of its turns: none if the leader has crashed or is
+    /// flapping.
+    pub fn fenced(&mut self, broker: NodeId, rank: u32, survivors: u32, now_ms: i64) -> Vec<i64> {
         if survivors < 2 || self.has_crashed(broker, now_ms) {
             return Vec::new();
         }
@@ -111,8 +95,7 @@ impl BrokerFailures {
         }
         self.rounds.push((broker, now_ms));
         let turns = (0..TURNS_MIN.div_ceil(survivors)).map(|pass| pass * survivors + rank);
-        let start_ms = |turn| now_ms + FIRST_CLOSE_MS + i64::from(turn) * TURN_MS;
-        turns.map(|turn| Turn { start_ms: start_ms(turn), is_first: turn == 0 }).collect()
+        turns.map(|turn| now_ms + FIRST_CLOSE_MS + i64::from(turn) * TURN_MS).collect()
     }
 }
 
@@ -146,27 +129,16 @@ mod tests {
         failures.connection_broke(NodeId(3), 1_000);
         assert_eq!(Vec::from_iter(failures.suspects(1_100)), [(NodeId(3), 400)]);
         assert_eq!(failures.suspects(1_500).count(), 0);
-        assert_eq!(failures.fenced(NodeId(3), 0, 2, 1_100), []);
+        assert!(failures.fenced(NodeId(3), 0, 2, 1_100).is_empty());
         assert!(!failures.fenced(NodeId(2), 0, 2, 1_100).is_empty(), "2 is silent");
     }
 
     #[test]
     fn survivors_take_turns() {
-        let turns = |rank, survivors| {
-            let turns = BrokerFailures::default().fenced(NodeId(3), rank, survivors, 0);
-            Vec::from_iter(turns.iter().map(|turn| turn.start_ms))
-        };
+        let turns =
+            |rank, survivors| BrokerFailures::default().fenced(NodeId(3), rank, survivors, 0);
         assert_eq!([turns(0, 2), turns(1, 2)], [[300, 1_300, 2_300], [800, 1_800, 2_800]]);
         assert_eq!((turns(0, 1), turns(7, 9)), (vec![], vec![3_800]));
-    }
-
-    #[test]
-    fn idle_client_loses_only_one_connection() {
-        let closes = |idle_ms| {
-            let turns = (0..2).flat_map(|it| BrokerFailures::default().fenced(NodeId(3), it, 2, 0));
-            turns.filter(|turn| turn.closes(idle_ms)).count()
-        };
-        assert_eq!([closes(500), closes(IDLE_MS), closes(i64::MAX)], [6, 1, 1]);
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub use deadlines::Deadlines;
 pub use directory_choice::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, UnplacedPartition, choose_directory,
 };
-pub use failover::{BrokerFailures, CLOSE_SPREAD_MS, Remedy, Turn};
+pub use failover::{BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, Remedy};
 pub use fetcher::{
     Backoff, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher, FetcherRequest,
     FetcherScale, PartitionFetchOutcome, SessionFailure,

@@ -204,7 +204,7 @@ struct Connection {
 #[derive(Clone, Copy)]
 enum Drain {
     Stop,
-    /// See [`Session::poll_recalled`].
+    /// See [`Session::is_recalled`].
     Recall,
 }
 
@@ -375,14 +375,7 @@ impl Connection {
 
     /// Returns `None` at the end of a time slice.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<CloseReason>> {
-        let mut advanced = self.advance(cx);
-        // Polled last, because a request that has just started can make the session recallable.
-        if advanced.is_ok() && self.draining.is_none() && self.session.poll_recalled(cx).is_ready()
-        {
-            self.draining = Some(Drain::Recall);
-            advanced = self.advance(cx);
-        }
-        match advanced {
+        match self.advance(cx) {
             Err(end) => Poll::Ready(Some(end)),
             Ok(()) if self.must_yield => Poll::Ready(None),
             Ok(()) => self.poll_timer(cx).map(Some),
@@ -426,10 +419,6 @@ impl Connection {
             if self.finished() {
                 return Err(match self.draining {
                     Some(Drain::Stop) => CloseReason::Stopped,
-                    Some(Drain::Recall) if self.session.poll_recalled(cx).is_pending() => {
-                        self.draining = None;
-                        continue;
-                    }
                     Some(Drain::Recall) => CloseReason::Recalled,
                     None => CloseReason::Closed,
                 });
@@ -568,6 +557,10 @@ impl Connection {
             let is_deferred = self.last_order != RequestOrder::Concurrent && self.is_busy();
             let outlives = self.session.outlives_connection(&frame);
             let pending = self.session.start(frame)?;
+            if self.session.is_recalled() {
+                self.draining = Some(Drain::Recall);
+                break;
+            }
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
             self.follow_identity()?;

@@ -5,7 +5,6 @@ use std::fmt::{Debug, Display};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_security::Principal;
@@ -87,10 +86,10 @@ pub trait Session: Debug + Send + Sync {
         false
     }
 
-    /// Ready when the connection must stop reading, respond to the requests that have started, and
-    /// close. It stays open if this is no longer ready after the last response.
-    fn poll_recalled(&self, _cx: &mut Context<'_>) -> Poll<()> {
-        Poll::Pending
+    /// Whether to drop the request that [`Session::start`] has just returned, respond to the earlier
+    /// ones, and close.
+    fn is_recalled(&self) -> bool {
+        false
     }
 
     /// Whether a broker has dedicated the connection to one of its HTTP clients.

@@ -4,19 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_net::ConnectionContext;
-use barnabas_replication::{BrokerFailures, CLOSE_SPREAD_MS, NodeId, Remedy, Turn};
+use barnabas_replication::{BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, NodeId, Remedy};
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_wire::{ApiKey, Uuid};
-use futures::task::AtomicWaker;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
@@ -42,20 +40,22 @@ pub(crate) struct Failover {
 }
 
 /// One connection of a librdkafka client.
-#[derive(Debug)]
+///
+/// A recalled connection closes only in place of a Produce or Fetch, which the client then repeats.
+/// Otherwise it might not reconnect, and would be left with the silent broker.
+#[derive(Debug, Default)]
 pub(crate) struct Client {
     listener: Arc<str>,
     /// Whether closing could lose something or would not help.
     is_exempt: AtomicBool,
-    /// Whether it has sent Metadata, Produce or Fetch, as connections to coordinators rarely do.
-    is_in_use: AtomicBool,
-    /// When it last sent Produce or Fetch.
-    busy_ms: AtomicI64,
+    /// Its Metadata requests that have no response yet.
+    refreshes: AtomicU32,
     /// The newest metadata offset that a Metadata response has shown it.
     informed_offset: AtomicI64,
-    /// It has to close unless it is informed of this offset.
+    /// It is recalled until this time, unless it is informed of the offset.
+    recalled_until_ms: AtomicI64,
     recalled_offset: AtomicI64,
-    connection: AtomicWaker,
+    is_closing: AtomicBool,
     fetches: Notify,
 }
 
@@ -77,12 +77,7 @@ impl Failover {
         let client = Arc::new(Client {
             listener: Arc::clone(&connection.listener),
             is_exempt: AtomicBool::new(remedy == Remedy::Hold),
-            is_in_use: AtomicBool::new(false),
-            busy_ms: AtomicI64::new(i64::MIN),
-            informed_offset: AtomicI64::new(i64::MIN),
-            recalled_offset: AtomicI64::new(i64::MIN),
-            connection: AtomicWaker::new(),
-            fetches: Notify::new(),
+            ..Client::default()
         });
         let key = (Arc::clone(&connection.listener), connection.peer);
         self.clients.lock().unpoisoned().insert(key, Arc::clone(&client));
@@ -133,9 +128,9 @@ impl Failover {
             let rank = survivors().zip(0..).find(|(broker, _)| broker.id == self.node_id);
             let Some((_, rank)) = rank.filter(|_| self.is_enabled) else { break };
             let count = u32::try_from(survivors().count()).unwrap_or(u32::MAX);
-            for turn in self.failures().fenced(NodeId(failed), rank, count, now_ms) {
+            for start_ms in self.failures().fenced(NodeId(failed), rank, count, now_ms) {
                 let offset = image.provenance.offset;
-                machine::spawn(Arc::clone(self).close_clients(failed, offset, now_ms, turn));
+                machine::spawn(Arc::clone(self).recall_clients(failed, offset, start_ms - now_ms));
             }
         }
     }
@@ -148,27 +143,25 @@ impl Failover {
     }
 
     /// Recalls the connections that have not heard of the fencing at metadata `offset`.
-    async fn close_clients(self: Arc<Self>, failed: i32, offset: i64, fenced_ms: i64, turn: Turn) {
-        sleep(Duration::from_millis(turn.start_ms.abs_diff(fenced_ms))).await;
-        let clients = Vec::from_iter(self.clients.lock().unpoisoned().values().cloned());
-        let mut closed = 0;
+    async fn recall_clients(self: Arc<Self>, failed: i32, offset: i64, delay_ms: i64) {
+        sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
+        let until_ms = self.clock.monotonic_ms() + CLOSE_WINDOW_MS;
+        let mut clients = Vec::from_iter(self.clients.lock().unpoisoned().values().cloned());
+        clients.retain(|it| !it.is_closing());
         for step in clients.chunks(clients.len().div_ceil(CLOSE_STEPS).max(1)) {
             let (image, now_ms) = (self.image.load_full(), self.clock.monotonic_ms());
             let has_crashed = self.failures().has_crashed(NodeId(failed), now_ms);
             if has_crashed || is_active(&image, failed) {
                 break;
             }
-            for client in step {
-                if !client.is_informed(offset)
-                    && turn.closes(now_ms.saturating_sub(client.busy_ms.load(Ordering::Relaxed)))
-                    && client.may_close(&image)
-                {
-                    client.recall(offset);
-                    closed += 1;
-                }
+            for client in step.iter().filter(|it| it.has_other_survivor(&image)) {
+                client.recall(offset, until_ms);
             }
             sleep(Duration::from_millis(CLOSE_SPREAD_MS.unsigned_abs() / CLOSE_STEPS as u64)).await;
         }
+        let left_ms = (until_ms - self.clock.monotonic_ms()).max(0);
+        sleep(Duration::from_millis(left_ms.unsigned_abs())).await;
+        let closed = clients.iter().filter(|it| it.is_closing()).count();
         if closed > 0 {
             cluster_events::clients_disconnected(failed, closed);
         }
@@ -182,19 +175,17 @@ impl Failover {
 impl Client {
     /// Records a request. The client repeats only some kinds if they are not answered, and a
     /// share consumer would lose its records.
-    pub(crate) fn sent(&self, key: ApiKey, now_ms: i64) {
+    pub(crate) fn sent(&self, key: ApiKey) {
         match key {
-            ApiKey::Fetch | ApiKey::Produce => {
-                self.is_in_use.store(true, Ordering::Relaxed);
-                self.busy_ms.store(now_ms, Ordering::Relaxed);
-            }
-            ApiKey::Metadata => self.is_in_use.store(true, Ordering::Relaxed),
+            ApiKey::Metadata => _ = self.refreshes.fetch_add(1, Ordering::Relaxed),
             ApiKey::ApiVersions
+            | ApiKey::Fetch
             | ApiKey::FindCoordinator
             | ApiKey::GetTelemetrySubscriptions
             | ApiKey::InitProducerId
             | ApiKey::ListOffsets
             | ApiKey::OffsetForLeaderEpoch
+            | ApiKey::Produce
             | ApiKey::PushTelemetry
             | ApiKey::SaslAuthenticate
             | ApiKey::SaslHandshake
@@ -207,6 +198,7 @@ impl Client {
     /// broker as down, so this connection may be its only one.
     pub(crate) fn inform(&self, image: &Image) {
         self.informed_offset.fetch_max(image.provenance.offset, Ordering::Relaxed);
+        self.refreshes.fetch_sub(1, Ordering::Relaxed);
     }
 
     /// Keeps the connection open, whichever broker fails.
@@ -214,44 +206,51 @@ impl Client {
         self.is_exempt.store(true, Ordering::Relaxed);
     }
 
-    /// Ready when the connection has to close.
-    pub(crate) fn poll_recalled(&self, cx: &Context<'_>) -> Poll<()> {
-        self.connection.register(cx.waker());
-        if self.has_to_close() { Poll::Ready(()) } else { Poll::Pending }
+    /// Decides whether to close in place of a request that arrives at `now_ms`.
+    pub(crate) fn closes_at(&self, now_ms: i64, is_repeated: impl FnOnce() -> bool) -> bool {
+        let closes = now_ms < self.recalled_until_ms.load(Ordering::Acquire)
+            && self.is_recalled()
+            && self.refreshes.load(Ordering::Relaxed) == 0
+            && is_repeated();
+        if closes {
+            self.is_closing.store(true, Ordering::Relaxed);
+            self.fetches.notify_waiters();
+        }
+        closes
     }
 
-    /// Completes when a waiting fetch would delay the close beyond this broker's turn.
+    pub(crate) fn is_closing(&self) -> bool {
+        self.is_closing.load(Ordering::Relaxed)
+    }
+
+    /// Completes when a waiting fetch should end, so that the next one arrives within the turn.
     pub(crate) async fn recalled(&self) {
         let recalled = self.fetches.notified();
-        if !self.has_to_close() {
+        if !self.is_closing() {
             recalled.await;
         }
     }
 
-    fn has_to_close(&self) -> bool {
-        // A request may have run since the recall was decided.
-        !self.is_informed(self.recalled_offset.load(Ordering::Acquire))
+    fn is_recalled(&self) -> bool {
+        self.informed_offset.load(Ordering::Relaxed) < self.recalled_offset.load(Ordering::Relaxed)
             && !self.is_exempt.load(Ordering::Relaxed)
-    }
-
-    fn is_informed(&self, offset: i64) -> bool {
-        self.informed_offset.load(Ordering::Relaxed) >= offset
     }
 
     /// A sole survivor does not close, because applications treat `ALL_BROKERS_DOWN` as fatal.
-    fn may_close(&self, image: &Image) -> bool {
+    fn has_other_survivor(&self, image: &Image) -> bool {
         let brokers = image.cluster.brokers();
-        let mut survivors =
-            brokers.filter(|it| it.is_active() && it.endpoint(&self.listener).is_some());
-        self.is_in_use.load(Ordering::Relaxed)
-            && !self.is_exempt.load(Ordering::Relaxed)
-            && survivors.nth(1).is_some()
+        brokers
+            .filter(|it| it.is_active() && it.endpoint(&self.listener).is_some())
+            .nth(1)
+            .is_some()
     }
 
-    fn recall(&self, offset: i64) {
-        self.recalled_offset.fetch_max(offset, Ordering::Release);
-        self.fetches.notify_waiters();
-        self.connection.wake();
+    fn recall(&self, offset: i64, until_ms: i64) {
+        self.recalled_offset.fetch_max(offset, Ordering::Relaxed);
+        self.recalled_until_ms.store(until_ms, Ordering::Release);
+        if self.is_recalled() {
+            self.fetches.notify_waiters();
+        }
     }
 }
 
@@ -311,6 +310,26 @@ mod tests {
         let broker = RegisterBrokerRecord { broker_id: 2, fenced, ..Default::default() };
         delta.replay(&broker.into()).unwrap();
         Arc::new(delta.image().clone())
+    }
+
+    #[test]
+    fn closes_only_within_the_turn_and_while_no_metadata_can_omit_the_silent_broker() {
+        for (answered_offset, now_ms, is_repeated, closes) in [
+            (Some(6), 449, true, true),
+            (Some(6), 450, true, false),
+            (Some(6), 0, false, false),
+            (Some(7), 0, true, false),
+            (None, 0, true, false),
+        ] {
+            let (client, mut image) = (Client::default(), Image::default());
+            client.sent(ApiKey::Metadata);
+            client.recall(7, 450);
+            if let Some(offset) = answered_offset {
+                image.provenance.offset = offset;
+                client.inform(&image);
+            }
+            assert_eq!(client.closes_at(now_ms, || is_repeated), closes);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -204,13 +204,9 @@ impl Session for DelayedService {
         self.1.as_deref() == Some("rejected")
     }
 
-    fn poll_recalled(&self, _: &mut Context<'_>) -> Poll<()> {
-        let has_acted = self.0.load(Ordering::Relaxed) > 0;
-        if self.1.as_deref() == Some("recalled") && !has_acted {
-            Poll::Ready(())
-        } else {
-            Poll::Pending
-        }
+    fn is_recalled(&self) -> bool {
+        // The test, the service and the session have one each, and so does each request.
+        self.1.as_deref() == Some("recalled") && Arc::strong_count(&self.0) > 4
     }
 
     fn inherited_throttle(&self) -> Duration {
@@ -401,14 +397,14 @@ async fn new_connection_inherits_throttle_of_tenant() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn request_that_completes_during_a_recall_can_end_it() {
+async fn recall_completes_earlier_requests_and_runs_no_later_one() {
     let service = DelayedService(Arc::default(), Some("recalled".into()));
     let mut client = connect(service.clone());
-    for _ in 0..2 {
-        client.write_all(&frames(&[[5, 0, SUCCEEDS]])).await.unwrap();
-        sleep(Duration::from_secs(60)).await;
-    }
-    assert_eq!(service.0.load(Ordering::Relaxed), 2);
+    let requests = frames(&[[5, 0, SUCCEEDS], [0, 1, SUCCEEDS], [0, 1, SUCCEEDS]]);
+    client.write_all(&requests).await.unwrap();
+    let started = Instant::now();
+    assert!(client.read_u8().await.is_err());
+    assert_eq!((service.0.load(Ordering::Relaxed), started.elapsed().as_secs()), (1, 5));
 }
 
 #[tokio::test(start_paused = true)]

@@ -104,7 +104,7 @@ impl Call {
     }
 
     /// The `acks` of a Produce request, unless the request is malformed.
-    fn acks(&self) -> Option<i16> {
+    pub(super) fn acks(&self) -> Option<i16> {
         let request = ProduceRequest::decode(&mut self.body.clone(), self.context.version);
         request.ok().map(|request| request.acks)
     }

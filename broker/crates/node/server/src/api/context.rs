@@ -240,7 +240,7 @@ impl RequestContext {
             && let Some(client) =
                 self.state.failover.get_or_init(|| self.node.failover.connect(&self.connection))
         {
-            client.sent(self.key, self.node.clock.monotonic_ms());
+            client.sent(self.key);
         }
     }
 

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_http_api::ConnectionMeter;
@@ -238,8 +237,8 @@ impl Session for ClientSession {
         self.state.rejects_produce()
     }
 
-    fn poll_recalled(&self, cx: &mut Context<'_>) -> Poll<()> {
-        self.state.failover_client().map_or(Poll::Pending, |client| client.poll_recalled(cx))
+    fn is_recalled(&self) -> bool {
+        self.state.failover_client().is_some_and(|client| client.is_closing())
     }
 
     fn is_delegated(&self) -> bool {

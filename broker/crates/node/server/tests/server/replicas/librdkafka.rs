@@ -29,22 +29,22 @@ async fn fail_leader(cluster: &Cluster, others: &[i32]) {
     cluster.publish(&Vec::from_iter(fenced.chain([elected.into()]))).await;
 }
 
+/// Sends a request in whose place a recalled connection closes.
 async fn is_open(client: &mut Client) -> bool {
-    client.send(3, &requests::api_versions("any", "1")).await;
+    client.send(15, &FetchRequest { max_wait_ms: 0, ..fetch(-1, 0) }).await;
     client.frame().await.is_ok()
 }
 
-/// Keeps the connection busy, because only the first survivor closes an idle one.
-async fn fetch_until_closed(client: &mut Client) {
-    let closed = async {
-        loop {
-            client.send(15, &FetchRequest { max_wait_ms: 0, ..fetch(-1, 0) }).await;
-            if client.frame().await.is_err() {
-                break;
+/// Asserts that the `spared` stay open until `closed` is closed.
+async fn fetch_until_closed(closed: &mut Client, spared: &mut [Client]) {
+    let fetches = async {
+        while is_open(closed).await {
+            for (index, client) in spared.iter_mut().enumerate() {
+                assert!(is_open(client).await, "{index}");
             }
         }
     };
-    tokio::time::timeout(TIMEOUT, closed).await.unwrap();
+    tokio::time::timeout(TIMEOUT, fetches).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,8 +59,8 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
         connect(&cluster, 0, CURRENT).await,
         connect(&cluster, 1, CURRENT).await,
         connect(&cluster, 1, CURRENT).await,
-        connect(&cluster, 2, CURRENT).await,
     ];
+    let mut idle = connect(&cluster, 1, CURRENT).await;
     spared[3].call(4, &ListGroupsRequest::default()).await;
     let produce = requests::produce(TOPIC, TOPIC_ID, 0, batch(b"unacknowledged"));
     spared[4].send(9, &ProduceRequest { acks: 0, topic_data: Vec::new(), ..produce }).await;
@@ -69,11 +69,11 @@ async fn closes_only_connections_that_gain_and_lose_nothing() {
     cluster.until("it waits", |it| it.node(1).replicas.partitions.waiters.len().0 > 0).await;
     fail_leader(&cluster, &[]).await;
     closed.receive::<FetchRequest>(15, id).await;
-    assert!(closed.is_closed().await);
-    fetch_until_closed(&mut last).await;
-    for (index, client) in spared.iter_mut().enumerate() {
-        assert!(is_open(client).await, "{index}");
-    }
+    tokio::join!(
+        fetch_until_closed(&mut closed, &mut []),
+        fetch_until_closed(&mut last, &mut spared)
+    );
+    idle.call(12, &MetadataRequest::default()).await;
 }
 
 /// librdkafka would count both this broker and the silent one as down.
@@ -113,8 +113,5 @@ async fn sole_survivor_controlled_shutdown_and_switch_close_nothing() {
     // The second survivor of the control has its turn after those.
     let mut last = connect(&control, 2, CURRENT).await;
     fail_leader(&control, &[]).await;
-    fetch_until_closed(&mut last).await;
-    for (index, client) in clients.iter_mut().enumerate() {
-        assert!(is_open(client).await, "{index}");
-    }
+    fetch_until_closed(&mut last, &mut clients).await;
 }
