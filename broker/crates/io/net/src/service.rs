@@ -86,8 +86,8 @@ pub trait Session: Debug + Send + Sync {
         false
     }
 
-    /// Whether to drop the request that [`Session::start`] has just returned, respond to the earlier
-    /// ones, and close.
+    /// Whether to drop the request that [`Session::start`] has just returned, respond to the
+    /// earlier ones, and close.
     fn is_recalled(&self) -> bool {
         false
     }
