@@ -54,7 +54,7 @@ const CASES: [Case; 17] = [
     ("backlog", Peer::Kafka, backlog::run),
     ("idle-partitions", Peer::None, idle_partitions::run),
     ("distant", Peer::None, distant::run),
-    ("failover", Peer::None, failover::run),
+    ("failover", Peer::Kafka, failover::run),
     ("tiered", Peer::None, tiered::run),
     ("partitions", Peer::None, partitions::run),
     ("restart", Peer::Kafka, partitions::run_small),

@@ -63,14 +63,14 @@ const SILENT: Workload =
 
 /// The README's chart. The last pair is a tie, so that the chart does not show only wins.
 const CHARTED: [Entry; 4] = [
-    PRODUCTION.entry(CPU, "CPU time per GB"),
+    PRODUCTION.entry(CPU, "CPU time per GB produced"),
     PRODUCTION.entry("produce p99", "Produce latency, p99"),
     RESTART.entry("start and read all", "Start and serve all partitions"),
     BACKLOG.entry(CPU, "CPU time per GB consumed"),
 ];
 
 const COMPARED: [Entry; 13] = [
-    SMALL.entry(CPU, "CPU time per GB"),
+    SMALL.entry(CPU, "CPU time per GB produced"),
     SMALL.entry("produce p99", "Produce latency, p99"),
     RESTART.entry("clean shutdown", "Clean shutdown"),
     MEMORY.entry("smallest memory limit", "Smallest memory limit"),
@@ -106,7 +106,8 @@ pub(super) fn tables(reports: &[Report]) -> Result<[(&'static str, String); 3]> 
     let mut compared = lines(reports, &[&CHARTED[..], &COMPARED[..]].concat())?;
     for report in reports {
         for row in report.fair_rows().filter(|row| row.baseline_keeps_up()) {
-            if !CHARTED.iter().chain(&COMPARED).any(|entry| entry.matches(report, row)) {
+            let mut listed = CHARTED.iter().chain(&COMPARED).chain(&FAILOVER);
+            if !listed.any(|entry| entry.matches(report, row)) {
                 compared.push(Line { label: row.label(), unit: &row.metric.unit, report, row });
             }
         }

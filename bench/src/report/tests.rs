@@ -23,7 +23,7 @@ fn published() -> Vec<Report> {
     let compared = ["production", "small-requests", "restart", "backlog", "replay", "transactions"];
     let load = |case: &str| {
         let path = repository().join(format!("{}/{case}.json", files::PUBLISHED));
-        files::load(&path, !["failover", "scalability"].contains(&case)).unwrap()
+        files::load(&path, case != "scalability").unwrap()
     };
     compared.into_iter().chain(["memory", "failover", "scalability"]).map(load).collect()
 }
