@@ -112,6 +112,10 @@ impl ParsedSchema for AvroSchema {
         decode::decode(&self.model, payload, form)
     }
 
+    fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
+        decode::decode_untagged(&self.model, payload)
+    }
+
     fn parsed_bytes(&self) -> usize {
         self.model.retained_bytes()
             + self.validator.retained_bytes()

@@ -83,6 +83,10 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
         Ok(Decoded { value: self.decode(payload)?, ambiguous: BTreeSet::new() })
     }
 
+    fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
+        self.decode(payload)
+    }
+
     fn decode_message(&self, data: &[u8], _message: Option<&str>) -> Result<Json, DataError> {
         self.decode(data)
     }

@@ -170,7 +170,11 @@ impl ParsedSchema for ProtobufSchema {
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
-        decode::decode(&self.layouts, payload)
+        decode::decode(&self.layouts, payload, |field| field.json_name())
+    }
+
+    fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
+        decode::decode(&self.layouts, payload, |field| field.name())
     }
 
     fn decode_message(&self, data: &[u8], message: Option<&str>) -> Result<Json, DataError> {

@@ -197,6 +197,12 @@ impl Schema {
         self.parsed.decode_as(payload, form)
     }
 
+    /// Like [`Self::decode`], with the structure and the names that the schema declares: Avro's
+    /// unions have no tags, and Protobuf's fields keep their names. Logical types are readable.
+    pub fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
+        self.parsed.decode_declared(payload)
+    }
+
     /// Like [`Self::decode`], for a Protobuf `message` without message indexes.
     pub fn decode_message(&self, data: &[u8], message: Option<&str>) -> Result<Json, DataError> {
         self.parsed.decode_message(data, message)

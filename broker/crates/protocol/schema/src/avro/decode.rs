@@ -13,6 +13,11 @@ pub(super) fn decode(model: &Model, payload: &[u8], form: LogicalTypes) -> Resul
     Ok(Decoded { value: decoder.root(payload)?, ambiguous: decoder.ambiguous })
 }
 
+pub(super) fn decode_untagged(model: &Model, payload: &[u8]) -> Result<Json> {
+    Decoder { tags_unions: false, ..Decoder::new(model, Some(LogicalTypes::Readable)) }
+        .root(payload)
+}
+
 /// The size of the values that decoding builds before it ends or fails.
 pub(super) fn measure(model: &Model, payload: &[u8]) -> usize {
     let mut decoder = Decoder::new(model, None);
@@ -25,12 +30,19 @@ struct Decoder<'a> {
     size: OutputSize,
     /// `None` only measures: arrays and strings stay empty, and objects drop their members.
     form: Option<LogicalTypes>,
+    tags_unions: bool,
     ambiguous: BTreeSet<String>,
 }
 
 impl<'a> Decoder<'a> {
     fn new(model: &'a Model, form: Option<LogicalTypes>) -> Self {
-        Self { model, size: OutputSize::default(), form, ambiguous: BTreeSet::new() }
+        Self {
+            model,
+            size: OutputSize::default(),
+            form,
+            tags_unions: true,
+            ambiguous: BTreeSet::new(),
+        }
     }
 
     fn root(&mut self, payload: &[u8]) -> Result<Json> {
@@ -86,7 +98,7 @@ impl<'a> Decoder<'a> {
         let value = self.value(id, reader, depth)?;
         self.form = form;
         Ok(match value {
-            Json::Null => Json::Null,
+            value if value.is_null() || !self.tags_unions => value,
             value => Json::object([(self.text(self.model.types[id].label())?, value)]),
         })
     }

@@ -6,7 +6,7 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost_types::{Any, FieldMask};
-use prost_reflect::{DynamicMessage, Kind, ReflectMessage, Value};
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, ReflectMessage, Value};
 use serde::Serialize;
 
 use super::names::camel_case;
@@ -36,16 +36,19 @@ const SPECIAL: [&str; 17] = [
     "Value",
 ];
 
+/// Selects the name of a field in JSON.
+type FieldName = fn(&FieldDescriptor) -> &str;
 type Result<T> = std::result::Result<T, DataError>;
 
 /// Includes fields at their default value, as Confluent's REST Proxy does.
-pub(super) fn decode(layouts: &Layouts, payload: &[u8]) -> Result<Json> {
+pub(super) fn decode(layouts: &Layouts, payload: &[u8], name: FieldName) -> Result<Json> {
     let (layout, data) = layouts.select(payload)?;
-    Decoder { layouts, bytes: 0 }.decode(layout, data, 0)
+    Decoder { layouts, name, bytes: 0 }.decode(layout, data, 0)
 }
 
 struct Decoder<'a> {
     layouts: &'a Layouts,
+    name: FieldName,
     bytes: usize,
 }
 
@@ -81,7 +84,7 @@ impl Decoder<'_> {
             descriptor.fields().filter(|it| !it.supports_presence() || message.has_field(it))
         {
             let value = self.value(&message.get_field(&field), &field.kind(), depth)?;
-            members.insert(field.json_name().to_owned(), value);
+            members.insert((self.name)(&field).to_owned(), value);
         }
         for (field, value) in message.extensions() {
             members.insert(field.json_name().to_owned(), self.value(value, &field.kind(), depth)?);
