@@ -33,6 +33,8 @@ pub use scram::{
     ScramMechanism, ScramUsers, random_text,
 };
 pub use secret::Secret;
-pub use token::{BearerToken, InvalidToken, TokenRules};
+pub use token::{
+    BearerToken, IdTokenRules, InvalidToken, TokenRules, UserClaims, expiry_s, signing_key,
+};
 pub use token_keys::{InvalidJwks, Jwks};
 pub use users::Users;

@@ -1,5 +1,7 @@
 //! JWT validation (RFC 7519, `BrokerJwtValidator`).
 
+mod identity;
+
 use std::collections::BTreeSet;
 
 use base64::Engine;
@@ -9,6 +11,8 @@ use thiserror::Error;
 
 use super::json_object::JsonObject;
 use super::token_keys::{Algorithm, Jwks};
+
+pub use identity::{IdTokenRules, UserClaims};
 
 /// Maximum token length in bytes. Most tokens are under 4 KiB.
 const LENGTH_MAX: usize = 64 << 10;
@@ -98,6 +102,15 @@ pub enum InvalidToken {
         GROUP_BYTES_MAX
     )]
     Groups,
+    /// An ID token is for another client.
+    #[error("it was not issued to this client alone: check its aud and azp claims")]
+    Client,
+    /// The principal would be an address that anyone could have entered.
+    #[error("its email is not verified: verify it, or use another claim as the principal")]
+    UnverifiedEmail,
+    /// The issuer left out the groups, because there are too many.
+    #[error("it omits the user's groups because there are too many: filter them at the issuer")]
+    GroupsOmitted,
 }
 
 impl TokenRules {
@@ -107,26 +120,7 @@ impl TokenRules {
     ///
     /// See [`InvalidToken`].
     pub fn check(&self, token: &str, keys: &Jwks, now_s: i64) -> Result<BearerToken, InvalidToken> {
-        if token.len() > LENGTH_MAX {
-            return Err(InvalidToken::Length);
-        }
-        let (signed, signature) = token.rsplit_once('.').ok_or(InvalidToken::Malformed)?;
-        let (header, claims) = signed.split_once('.').ok_or(InvalidToken::Malformed)?;
-        let header = json_object(header)?;
-        if header.get("crit").is_some() {
-            return Err(InvalidToken::Extension);
-        }
-        let algorithm = header.text("alg").ok_or(InvalidToken::Malformed)?;
-        let algorithm = Algorithm::from_name(algorithm).ok_or(InvalidToken::Algorithm)?;
-        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| InvalidToken::Malformed)?;
-        let mut keys = keys.candidates(&algorithm, header.text("kid")).peekable();
-        if keys.peek().is_none() {
-            return Err(InvalidToken::Key);
-        }
-        if !keys.any(|key| key.verifies(&algorithm, signed.as_bytes(), &signature)) {
-            return Err(InvalidToken::Signature);
-        }
-        let claims = json_object(claims)?;
+        let (header, claims, _) = verify(token, keys)?;
         if self.checks_type && !is_access_token(&header, &claims) {
             return Err(InvalidToken::Type);
         }
@@ -145,14 +139,18 @@ impl TokenRules {
         if !is_scope(claims.get(&self.scope_claim)) {
             return Err(missing(&self.scope_claim));
         }
-        let user = claims.text(&self.user_claim).map(str::trim);
-        let user = user.filter(|user| !user.is_empty()).ok_or_else(|| missing(&self.user_claim))?;
+        let user = self.user(claims)?;
         let life_ms = expires_s.saturating_sub(now_s).max(1).saturating_mul(1000);
         Ok(BearerToken {
             user: user.to_owned(),
             groups: self.groups(claims)?,
             lifetime_ms: life_ms,
         })
+    }
+
+    fn user<'a>(&self, claims: &'a JsonObject) -> Result<&'a str, InvalidToken> {
+        let user = claims.text(&self.user_claim).map(str::trim).filter(|user| !user.is_empty());
+        user.ok_or_else(|| InvalidToken::Claim(self.user_claim.clone()))
     }
 
     /// Reads the groups claim. No group is ever dropped, since it may select the user's tenant.
@@ -213,6 +211,39 @@ impl TokenRules {
     }
 }
 
+/// Verifies the signature, and returns the header and the claims.
+fn verify(token: &str, keys: &Jwks) -> Result<(JsonObject, JsonObject, u64), InvalidToken> {
+    if token.len() > LENGTH_MAX {
+        return Err(InvalidToken::Length);
+    }
+    let (signed, signature) = token.rsplit_once('.').ok_or(InvalidToken::Malformed)?;
+    let (header, claims) = signed.split_once('.').ok_or(InvalidToken::Malformed)?;
+    let header = json_object(header)?;
+    if header.get("crit").is_some() {
+        return Err(InvalidToken::Extension);
+    }
+    let algorithm = header.text("alg").ok_or(InvalidToken::Malformed)?;
+    let algorithm = Algorithm::from_name(algorithm).ok_or(InvalidToken::Algorithm)?;
+    let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| InvalidToken::Malformed)?;
+    let mut keys = keys.candidates(&algorithm, header.text("kid")).peekable();
+    if keys.peek().is_none() {
+        return Err(InvalidToken::Key);
+    }
+    let key = keys.find(|key| key.verifies(&algorithm, signed.as_bytes(), &signature));
+    let fingerprint = key.ok_or(InvalidToken::Signature)?.fingerprint;
+    drop(keys);
+    Ok((header, json_object(claims)?, fingerprint))
+}
+
+/// The fingerprint of the key that has signed a token.
+///
+/// # Errors
+///
+/// Fails unless one of the keys verifies the signature.
+pub fn signing_key(token: &str, keys: &Jwks) -> Result<u64, InvalidToken> {
+    verify(token, keys).map(|(.., fingerprint)| fingerprint)
+}
+
 /// Whether a token is marked as an access token. The first marker decides: the claims that Strimzi
 /// checks, Amazon Cognito's claim, or the header of RFC 9068.
 fn is_access_token(header: &JsonObject, claims: &JsonObject) -> bool {
@@ -248,7 +279,11 @@ fn seconds(value: &Value) -> Option<i64> {
 }
 
 /// Returns a token's expiry in Unix seconds, without verifying the token.
-pub(super) fn expiry_s(token: &str) -> Result<i64, InvalidToken> {
+///
+/// # Errors
+///
+/// Fails unless the token is a JWT with an expiry.
+pub fn expiry_s(token: &str) -> Result<i64, InvalidToken> {
     if token.len() > LENGTH_MAX {
         return Err(InvalidToken::Length);
     }

@@ -1,5 +1,6 @@
 //! JSON Web Key Sets (JWKS, RFC 7517).
 
+use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_FIXED, ECDSA_P384_SHA384_FIXED, ECDSA_P521_SHA512_FIXED, ED25519,
     RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_2048_8192_SHA384, RSA_PKCS1_2048_8192_SHA512,
@@ -54,6 +55,8 @@ pub(super) struct Key {
     /// The algorithm that the key is restricted to, if any.
     algorithm: Option<String>,
     material: Material,
+    /// A hash of the material.
+    pub fingerprint: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -188,6 +191,12 @@ impl Jwks {
         &self.malformed
     }
 
+    /// Whether the set has the key that [`signing_key`](super::signing_key) has returned.
+    #[must_use]
+    pub fn contains(&self, fingerprint: u64) -> bool {
+        self.keys.iter().any(|it| it.fingerprint == fingerprint)
+    }
+
     /// Returns the keys that support `algorithm` and have a matching id or no id.
     pub(super) fn candidates<'a>(
         &'a self,
@@ -235,7 +244,10 @@ impl Jwk {
 
     fn key(&self) -> Option<Key> {
         let material = self.material()?;
-        Some(Key { id: self.kid.clone(), algorithm: self.alg.clone(), material })
+        let (Material::Rsa { modulus: bytes, .. } | Material::Point { point: bytes, .. }) =
+            &material;
+        let fingerprint = u64::from_be_bytes(*digest(&SHA256, bytes).as_ref().first_chunk()?);
+        Some(Key { id: self.kid.clone(), algorithm: self.alg.clone(), material, fingerprint })
     }
 
     fn material(&self) -> Option<Material> {

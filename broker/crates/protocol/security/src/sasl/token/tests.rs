@@ -4,11 +4,11 @@ use serde_json::json;
 use super::super::token_keys::tests::Issuer;
 use super::*;
 
-const NOW: i64 = 1_000_000;
+pub(super) const NOW: i64 = 1_000_000;
 /// Pattern for claim-like text that never has a subject.
 const CLAIMS: &str = r#"\{("(exp|iat|aud)":[0-9"\[\]]{1,9},?)*\}?"#;
 
-fn rules() -> TokenRules {
+pub(super) fn rules() -> TokenRules {
     TokenRules {
         audiences: vec!["kafka".to_owned()],
         allows_unverified_audience: false,
