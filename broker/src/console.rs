@@ -57,6 +57,10 @@ fn sessions(
         Some(oidc) => Some(OidcSignIn {
             flow: CodeFlow::new(oidc.flow.clone(), &oidc.redirect_url, machine)?,
             users: listeners.console_users(&oidc.listener),
+            rules: oidc.tokens.rules.clone(),
+            keys: Arc::clone(&oidc.tokens.keys),
+            prefix: oidc.tokens.principal_prefix.clone(),
+            uses_id_token: oidc.uses_id_token,
         }),
         None => None,
     };

@@ -23,7 +23,7 @@ const HEADLESS_SHELL: &str = "chromium-headless-shell";
 /// Browser timeout in seconds.
 const BROWSER_TIMEOUT: &str = "120";
 
-/// Checks the front end with ESLint and TypeScript.
+/// Checks the front end with ESLint, TypeScript and its unit tests.
 ///
 /// # Errors
 ///
@@ -41,7 +41,7 @@ pub fn run(broker: &Path) -> Result<()> {
     run_script("test", &environment(&artifacts::cli()?, broker)?)
 }
 
-/// Tests the shared console of three brokers in headless Chromium, with Keycloak.
+/// Tests the shared console of three brokers in headless Chromium, with two OIDC providers.
 ///
 /// # Errors
 ///

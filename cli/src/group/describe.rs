@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_client::cluster::{GroupLag, MemberDescription};
+use barnabas_client::cluster::MemberDescription;
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -11,6 +11,8 @@ use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::output::{Report, Table};
 
+/// Maximum size of a decompressed batch whose age is read.
+const BATCH_BYTES_MAX: usize = 64 << 20;
 const OFFSET_COLUMNS: &[&str] = &[
     "group",
     "topic",
@@ -39,31 +41,21 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
     let mut share_members = Table::new(&["group", "member", "client", "host", "partitions"]);
     let (mut slow, mut report) = (BTreeSet::new(), Report::default());
     for name in names {
-        let coordinator = cluster.coordinator(name).await?;
-        let group = cluster.group(&coordinator, name).await?;
-        let committed = cluster.consumed_offsets(&coordinator, name, group.kind).await?;
-        let assigned = group.assigned();
-        let topics: BTreeSet<&String> =
-            committed.keys().chain(assigned.iter().copied()).map(|it| &it.0).collect();
-        let ends = cluster.topic_ends(topics.clone()).await?;
-        let mut lag = GroupLag::with_ends(&committed, topics, &ends);
-        lag.include(&assigned);
-        cluster.measure_ages(&mut lag, &mut slow, Timestamp::now().as_millisecond()).await;
-        for (topic, index, it) in lag.partitions() {
-            let partition = (topic.to_owned(), index);
-            // The other partitions of the group's topics have no row, but count in the totals.
-            if it.committed.is_none() && !assigned.contains(&partition) {
-                continue;
-            }
-            let owner = group.owners.get(&partition);
+        let mut progress = Box::pin(cluster.group_progress(name)).await?;
+        let now_ms = Timestamp::now().as_millisecond();
+        let ages = cluster.ages(progress.unread(), BATCH_BYTES_MAX, &mut slow, now_ms);
+        progress.set_ages(&Box::pin(ages).await);
+        let group = &progress.group;
+        for it in progress.partitions() {
+            let owner = group.owners.get(&it.partition);
             offsets.push([
                 json!(name),
-                json!(topic),
-                json!(index),
+                json!(it.partition.0),
+                json!(it.partition.1),
                 json!(it.committed),
                 json!(it.end),
-                json!(it.records()),
-                json!(it.seconds()),
+                json!(it.lag),
+                json!(it.lag_seconds),
                 json!(owner.map(|owner| &owner.client)),
                 json!(owner.map(|owner| &owner.host)),
                 json!(owner.map(|owner| &owner.member)),
@@ -80,23 +72,13 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
                 json!(partitions),
             ]);
         }
-        report.warnings.extend(unknown_lag(name, &lag));
+        report.warnings.extend(progress.warnings().iter().map(|it| format!("{name}: {it}")));
         let (state, members) = (json!(group.state), json!(group.members));
-        let (records, seconds) = (json!(lag.records()), json!(lag.seconds()));
+        let (records, seconds) = (json!(progress.lag()), json!(progress.lag_seconds()));
         groups.push([json!(name), state, members, records, seconds, json!(group.kind)]);
     }
     Ok(report
         .with_table("groups", groups)
         .with_table("offsets", offsets)
         .with_table("shareMembers", share_members))
-}
-
-fn unknown_lag(group: &str, lag: &GroupLag<'_>) -> Option<String> {
-    let (unknown, all) = (lag.unknown_partitions(), lag.partitions().count());
-    (unknown > 0).then(|| {
-        format!(
-            "{group}: the lag is unknown in {unknown} of {all} partitions, which have no committed \
-             offset or no leader"
-        )
-    })
 }

@@ -46,8 +46,8 @@ pub use fetch::{Fetcher, Sink};
 pub use fetched::{FetchedBatch, FetchedBatches};
 pub use group::{AssignedPartition, CommittedOffset, GroupMember, Subscription};
 pub use group_admin::{
-    GroupDescription, GroupLag, MemberDescription, PartitionLag, SHARE_GROUP, TopicEnds,
-    is_consuming,
+    GroupDescription, GroupLag, GroupProgress, MemberDescription, PartitionLag, PartitionProgress,
+    SHARE_GROUP, TopicEnds, is_consuming,
 };
 pub use health::{Health, Quorum};
 pub use metadata::{Metadata, PROBE_TOPIC, Partition, metadata_request};

@@ -38,6 +38,9 @@ pub enum GetError {
     /// The status is not 200.
     #[error("unexpected HTTP status {0}")]
     Status(StatusCode),
+    /// A form was rejected with a 4xx status. The body may quote secrets.
+    #[error("unexpected HTTP status {0}")]
+    Rejected(StatusCode, Bytes),
     /// A redirect. The caller decides whether to repeat the request there.
     #[error("the response redirects to {0}")]
     Redirect(Box<Url>),
@@ -246,6 +249,10 @@ where
     let is_get = request.method() == Method::GET;
     let response = connection.send(request, max_bytes).await?;
     let status = response.status();
+    if !is_get && status.is_client_error() {
+        let body = response.into_body().bytes().await;
+        return Err(GetError::Rejected(status, body.unwrap_or_default()));
+    }
     if status != StatusCode::OK {
         // 303 forbids repeating a POST at the new location.
         let is_redirect = matches!(status.as_u16(), 301 | 302 | 307 | 308)

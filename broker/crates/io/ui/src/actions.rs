@@ -4,13 +4,13 @@
 //! been applied. After any other error, nothing has changed.
 
 mod attempt;
-mod dead_letter;
-mod offsets;
-mod record;
-mod topic;
+pub(crate) mod dead_letter;
+pub(crate) mod offsets;
+pub(crate) mod record;
+pub(crate) mod topic;
 
 pub(crate) use self::attempt::denial_entry;
 pub(crate) use self::dead_letter::{preview_resend, resend};
 pub(crate) use self::offsets::{preview_reset, reset};
-pub(crate) use self::record::produce;
+pub(crate) use self::record::{preview_produce, produce};
 pub(crate) use self::topic::create_topic;

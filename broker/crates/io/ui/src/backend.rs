@@ -77,6 +77,7 @@ impl Host for () {}
 
 /// Identifies a KafkaCluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Managed {
     /// `metadata.name`.
     pub cluster: String,

@@ -20,6 +20,7 @@ const SKIPPED_MAX: usize = 100;
 /// Why a `read_committed` consumer does not receive a transactional record.
 #[derive(Clone, Copy, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) enum Uncommitted {
     Aborted,
     /// At or after the last stable offset, so the outcome is unknown.
@@ -68,6 +69,7 @@ impl Span {
 
 /// Offsets that a retry cannot read either.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Skipped {
     partition: i32,
     offsets: Range<i64>,

@@ -28,6 +28,15 @@ pub(crate) enum Side {
     Value,
 }
 
+/// The JSON of data that has a schema.
+#[derive(Clone, Copy)]
+pub(crate) enum Form {
+    /// Can be encoded again.
+    Displayed,
+    /// See [`Schema::decode_declared`].
+    Declared,
+}
+
 /// A schema that must be [loaded](Decoder::load) before the record is decoded again.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MissingSchema {
@@ -58,7 +67,7 @@ pub(crate) struct Data<'a> {
 pub(crate) struct Decoder {
     has_registry: bool,
     /// Indexed by [`Side`].
-    schemas: [BTreeMap<SchemaId, Result<Arc<Schema>, String>>; 2],
+    schemas: [BTreeMap<SchemaId, Result<Arc<Schema>, SourceError>>; 2],
     schema_bytes: usize,
     waited: Duration,
     /// The total size of the decoded trees, as a measure of CPU time.
@@ -73,10 +82,10 @@ impl Decoder {
     /// Stores the result of `lookup`, even a failure.
     pub(crate) async fn load(&mut self, missing: MissingSchema, lookup: Query<'_, Arc<Schema>>) {
         let started = Instant::now();
-        let found = match timeout(TIMEOUT.saturating_sub(self.waited), lookup).await {
-            Ok(found) => found.map_err(SourceError::into_message),
-            Err(_) => Err("The schema registry did not respond in time.".to_owned()),
-        };
+        let late =
+            || SourceError::Unavailable("The schema registry did not respond in time.".to_owned());
+        let found = timeout(TIMEOUT.saturating_sub(self.waited), lookup).await;
+        let found = found.unwrap_or_else(|_| Err(late()));
         self.waited += started.elapsed();
         self.schema_bytes += found.as_deref().map_or(0, Schema::retained_bytes);
         self.schemas[missing.side as usize].insert(missing.id, found);
@@ -87,6 +96,15 @@ impl Decoder {
         &mut self,
         record: &Record<'a>,
         side: Side,
+    ) -> Result<Option<Data<'a>>, MissingSchema> {
+        self.decode_as(record, side, Form::Displayed)
+    }
+
+    pub(crate) fn decode_as<'a>(
+        &mut self,
+        record: &Record<'a>,
+        side: Side,
+        form: Form,
     ) -> Result<Option<Data<'a>>, MissingSchema> {
         let (raw, header) = match side {
             Side::Key => (record.key, KEY_HEADER),
@@ -104,16 +122,25 @@ impl Decoder {
             let is_full = schemas.len() >= LOOKUPS_MAX || self.schema_bytes >= SCHEMA_BYTES_MAX;
             let schema = match schemas.get(&id) {
                 Some(found) => found.clone(),
-                None if !self.has_registry => Err("No schema registry is configured.".to_owned()),
-                None if is_full => Err("Too many schemas: open the record.".to_owned()),
+                None if !self.has_registry => {
+                    Err(SourceError::NotFound("No schema registry is configured.".to_owned()))
+                }
+                None if is_full => {
+                    Err(SourceError::Invalid("Too many schemas: open the record.".to_owned()))
+                }
                 None => return Err(MissingSchema { side, id }),
             };
             let (schema_id, format) = (Some(id), schema.as_deref().ok().map(Schema::format));
-            match schema.and_then(|schema| self.json(&schema, &payload)) {
+            // A `Long` key from 2^24 on passes for a schema id, unless the registry says otherwise.
+            let may_be_long = matches!(side, Side::Key)
+                && raw.len() == size_of::<i64>()
+                && !matches!(schema, Err(SourceError::Busy(_) | SourceError::Unavailable(_)));
+            let schema = schema.map_err(SourceError::into_message);
+            match schema.and_then(|schema| self.json(&schema, &payload, form)) {
                 Ok(json) => {
                     return Ok(Some(Data { bytes: json.into(), schema_id, format, error: None }));
                 }
-                Err(error) if data.error.is_none() => {
+                Err(error) if data.error.is_none() && !may_be_long => {
                     (data.schema_id, data.format, data.error) = (schema_id, format, Some(error));
                 }
                 Err(_) => {}
@@ -122,13 +149,16 @@ impl Decoder {
         Ok(Some(data))
     }
 
-    fn json(&mut self, schema: &Schema, payload: &[u8]) -> Result<Vec<u8>, String> {
+    fn json(&mut self, schema: &Schema, payload: &[u8], form: Form) -> Result<Vec<u8>, String> {
         let bytes = (payload.len() <= PAYLOAD_MAX).then(|| schema.decoding_bytes(payload));
         self.decoded_bytes += bytes.unwrap_or(0);
         if bytes.is_none_or(|bytes| bytes > TREE_BYTES_MAX) {
             return Err("Too large: use barnabas consume --decode.".to_owned());
         }
-        let decoded = schema.decode_as(payload, LogicalTypes::Readable);
-        decoded.map(|it| it.value.to_string().into_bytes()).map_err(|error| error.to_string())
+        let decoded = match form {
+            Form::Displayed => schema.decode_as(payload, LogicalTypes::Readable).map(|it| it.value),
+            Form::Declared => schema.decode_declared(payload),
+        };
+        decoded.map(|it| it.to_string().into_bytes()).map_err(|error| error.to_string())
     }
 }

@@ -6,12 +6,16 @@ use serde::Serialize;
 
 /// A displayable prefix of a byte string.
 #[derive(Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(super) struct Excerpt {
     /// UTF-8 text, or hexadecimal digits for binary data.
     pub text: String,
     is_hex: bool,
     /// The number of omitted bytes.
     left_out: usize,
+    /// The data as a big-endian integer, if it is binary and has the size of one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    integer: Option<String>,
 }
 
 impl Excerpt {
@@ -27,11 +31,13 @@ impl Excerpt {
             }
             Err(_) => None,
         };
-        // Binary integers are often valid UTF-8, but text has no NUL.
-        match text.filter(|text| !text.contains('\0')) {
+        // Binary integers are often valid UTF-8.
+        let is_control = |it: char| it.is_control() && !it.is_ascii_whitespace();
+        let is_integer = |text: &str| integer(bytes).is_some() && text.contains(is_control);
+        match text.filter(|text| !text.contains('\0') && !is_integer(text)) {
             Some(text) => {
                 let left_out = bytes.len() - text.len();
-                Self { text: text.to_owned(), is_hex: false, left_out }
+                Self { text: text.to_owned(), is_hex: false, left_out, integer: None }
             }
             None => Self::hex(bytes, max),
         }
@@ -44,8 +50,15 @@ impl Excerpt {
             let _ = write!(text, "{byte:02x}");
             text
         });
-        Self { text, is_hex: true, left_out: bytes.len() - head.len() }
+        let integer = integer(bytes).map(|it| it.to_string());
+        Self { text, is_hex: true, left_out: bytes.len() - head.len(), integer }
     }
+}
+
+/// Reads what Kafka's `IntegerSerializer` and `LongSerializer` write.
+pub(crate) fn integer(bytes: &[u8]) -> Option<i64> {
+    let short = || bytes.try_into().ok().map(i32::from_be_bytes).map(i64::from);
+    bytes.try_into().ok().map(i64::from_be_bytes).or_else(short)
 }
 
 #[cfg(test)]
@@ -53,7 +66,7 @@ mod tests {
     use super::*;
 
     fn excerpt(bytes: &[u8], max: usize) -> (String, bool, usize) {
-        let Excerpt { text, is_hex, left_out } = Excerpt::new(bytes, max);
+        let Excerpt { text, is_hex, left_out, .. } = Excerpt::new(bytes, max);
         (text, is_hex, left_out)
     }
 

@@ -1,4 +1,4 @@
-//! Groups, their offsets and their members.
+//! Samples the groups and their offsets.
 
 use std::collections::BTreeMap;
 
@@ -7,29 +7,13 @@ use barnabas_client::cluster::{Client, ClientError, Metadata, Rejection};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_groups::ListedGroup;
 use futures::future::join_all;
-use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::backend::Backend;
-use crate::query::{TIMEOUT, denial, error_text, explain, is_denied, timed};
+use crate::query::{TIMEOUT, denial, error_text, is_denied, timed};
 use crate::snapshot::{Group, MEASURED_GROUPS_MAX, Offsets};
-use crate::source::SourceError;
 
 /// Maximum offset requests in flight per coordinator.
 const IN_FLIGHT_MAX: usize = 32;
-
-/// A member of a group.
-#[derive(Debug, Serialize)]
-pub(crate) struct Member {
-    /// The member ID.
-    pub id: String,
-    /// `client.id`.
-    pub client: String,
-    /// The client's address as the coordinator sees it.
-    pub host: String,
-    /// The assigned topics and partition indexes.
-    pub partitions: Vec<(String, i32)>,
-}
 
 /// What ACLs hide of a listed group.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -123,23 +107,4 @@ async fn progress(
         return Ok((offsets, None));
     }
     Ok((offsets, client.assigned_topics(broker, group).await?))
-}
-
-/// Returns the members of a group that have partitions assigned.
-pub(crate) async fn members(backend: &Backend, name: &str) -> Result<Vec<Member>, SourceError> {
-    let client = &backend.client;
-    let group = timed(async { client.group(&client.coordinator(name).await?, name).await }).await;
-    let group = group.map_err(|error| explain(&error, "Describe on this group and its topics"))?;
-    let owners = group.owners.into_iter().map(|(partition, owner)| (owner, vec![partition]));
-    let mut members = BTreeMap::new();
-    for (owner, partitions) in owners.chain(group.share_members) {
-        let member = members.entry(owner.member.clone()).or_insert_with(|| Member {
-            id: owner.member,
-            client: owner.client,
-            host: owner.host,
-            partitions: Vec::new(),
-        });
-        member.partitions.extend(partitions);
-    }
-    Ok(members.into_values().collect())
 }

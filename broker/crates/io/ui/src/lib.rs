@@ -15,10 +15,12 @@ mod batches;
 mod cross_site;
 mod decoding;
 mod excerpt;
+mod field;
 mod filter;
 mod groups;
 mod limits;
 pub mod manifest;
+mod matches;
 mod message;
 mod monitor;
 pub mod position;
@@ -35,6 +37,8 @@ mod service;
 pub mod snapshot;
 mod source;
 mod summary;
+#[cfg(test)]
+mod typescript;
 mod view;
 mod views;
 

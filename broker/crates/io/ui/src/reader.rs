@@ -41,11 +41,27 @@ const PROBE_TIME: Duration = Duration::from_secs(1);
 /// Metadata refreshes per request, after leader changes.
 const REFRESHES_MAX: usize = 3;
 pub(crate) const TRUNCATED: &str = "The log was truncated. Start again.";
+pub(crate) const DELAYED: &str = "A quota or slow storage delays reading. Try again.";
 const PERMISSION: &str = "Read on this topic";
 
 /// Keeps a user's connections between fetches. One client suffices, because an owner has one slot.
 #[derive(Debug, Default)]
 pub(crate) struct Readers(Mutex<Option<Box<Client>>>);
+
+impl Readers {
+    /// The caller must hold the owner's slot.
+    pub(crate) fn take(&self, backend: &Backend) -> Box<Client> {
+        let idle = self.0.lock().unpoisoned().take();
+        idle.unwrap_or_else(|| {
+            let budget = ResponseBudget::new(backend.limits.response_bytes, 4 * TIMEOUT);
+            Box::new((backend.connect)(Some(budget)))
+        })
+    }
+
+    pub(crate) fn put(&self, client: Box<Client>) {
+        *self.0.lock().unpoisoned() = Some(client);
+    }
+}
 
 /// Reads one topic for one request.
 pub(crate) struct Reader<'a, V> {
@@ -180,6 +196,17 @@ impl<'a, V: Visitor> Reader<'a, V> {
         Ok(())
     }
 
+    /// Reads the only span from `batch`, instead of fetching it.
+    pub(crate) async fn read_batch(&mut self, batch: &Bytes) -> Result<(), SourceError> {
+        let mut deadline = Instant::now() + TIMEOUT;
+        while self.traversal.wants(&self.traversal.spans[0]) {
+            let slot = self.backend.limits.slot(&self.backend.owner).await?;
+            self.traversal.spans[0].fetched = batch.clone();
+            Box::pin(self.process(Arc::new(slot), &mut deadline)).await?;
+        }
+        Ok(())
+    }
+
     fn lacking_stable_offset(&self) -> Vec<i32> {
         let unread = self.traversal.spans.iter().filter(|span| !span.offsets.is_empty());
         unread.map(|span| span.partition).filter(|it| !self.stable.contains_key(it)).collect()
@@ -247,11 +274,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         requested: &Requested,
     ) -> Option<FetchedPartitions> {
         let first = *requested.values().min()?;
-        let idle = self.readers.0.lock().unpoisoned().take();
-        let client = idle.unwrap_or_else(|| {
-            let budget = ResponseBudget::new(self.backend.limits.response_bytes, 4 * TIMEOUT);
-            Box::new((self.backend.connect)(Some(budget)))
-        });
+        let client = self.readers.take(self.backend);
         let mut result = None;
         if !is_throttled(&client) {
             let options = self.options(&self.traversal.spans[first]);
@@ -268,7 +291,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
             result = None;
         }
         self.throttled_until = client.throttled_until();
-        *self.readers.0.lock().unpoisoned() = Some(client);
+        self.readers.put(client);
         let result = result?;
         self.traversal.spans[first].turns += 1;
         match result {

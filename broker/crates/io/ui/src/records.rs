@@ -1,41 +1,20 @@
-//! Reads the newest records of a topic, or the record at an offset.
+//! Reads the record at an offset, and decodes one that is not in a log.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use barnabas_client::cluster::{EARLIEST, LATEST};
-use barnabas_records::Record;
-use serde::Serialize;
+use barnabas_records::{BatchBuilder, BatchOptions, Record};
+use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::batches::{BatchContext, Span, Uncommitted, Visitor};
+use crate::batches::{BatchContext, Span, TOO_LARGE, Uncommitted, Visitor};
 use crate::decoding::{Decoder, MissingSchema};
 use crate::query::TIMEOUT;
-use crate::reader::{Reader, Readers};
+use crate::reader::{DELAYED, Reader, Readers};
 use crate::source::SourceError;
 use crate::view::{PREVIEW, RecordView, WHOLE};
-
-/// The number of newest records.
-const RECORDS_MAX: usize = 50;
-/// Maximum bytes of keys and values to read for the newest records.
-const BYTES_MAX: usize = 32 << 20;
-/// Factor by which the range of offsets grows in each round.
-const GROWTH: i64 = 4;
-const DELAYED: &str = "A quota or slow storage delays reading. Try again.";
-
-/// The newest records of a topic by their timestamps.
-#[derive(Debug, Default, Serialize)]
-pub(crate) struct NewestRecords {
-    records: Vec<RecordView>,
-    /// Whether newer records may be missing because they are too large or unreadable.
-    is_partial: bool,
-    #[serde(skip)]
-    bytes: usize,
-    /// Records read, by partition.
-    #[serde(skip)]
-    counts: BTreeMap<i32, usize>,
-}
 
 /// A record as it was produced.
 #[derive(Debug)]
@@ -46,41 +25,31 @@ pub(crate) struct RawRecord {
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
-/// Reads the last offsets, and earlier ones where compaction or markers have left gaps.
-pub(crate) async fn newest(
-    backend: &Backend,
-    readers: &Readers,
-    topic: &str,
-) -> Result<NewestRecords, SourceError> {
-    let mut reader = Reader::<NewestRecords>::open(backend, readers, topic, None).await?;
-    let mut unread = logs(&mut reader).await;
-    let deadline = Instant::now() + TIMEOUT;
-    let (mut length, mut is_partial) = (RECORDS_MAX as i64, false);
-    while !unread.is_empty() {
-        for (partition, log) in &mut unread {
-            let start = log.end.saturating_sub(length).max(log.start);
-            reader.traversal.spans.push(Span::new(*partition, start..log.end));
-            log.end = start;
-        }
-        reader.read(deadline).await?;
-        for span in reader.traversal.spans.drain(..).filter(|span| !span.offsets.is_empty()) {
-            unread.remove(&span.partition);
-            is_partial = true;
-        }
-        let counts = &reader.traversal.visitor.counts;
-        unread.retain(|it, log| {
-            log.start < log.end && counts.get(it).is_none_or(|read| *read < RECORDS_MAX)
-        });
-        length = length.saturating_mul(GROWTH);
+impl RawRecord {
+    pub(crate) fn batch(&self) -> Bytes {
+        let Self { timestamp_ms, key, value, headers } = self;
+        let headers: Vec<_> = headers.iter().map(|it| (it.0.as_slice(), it.1.as_deref())).collect();
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.append_with_headers(*timestamp_ms, key.as_deref(), value.as_deref(), &headers);
+        builder.build().to_bytes()
     }
-    let has_failed = !reader.unavailable.is_empty() || !reader.traversal.skipped.is_empty();
-    // The page retries after an error, but keeps a result until the offsets change.
-    if is_partial && !has_failed && reader.traversal.visitor.records.is_empty() {
-        return Err(SourceError::Busy(DELAYED.to_owned()));
+
+    /// Decodes the record as a consumer of `topic` would.
+    pub(crate) async fn preview(
+        &self,
+        backend: &Backend,
+        topic: &str,
+    ) -> Result<RecordView, SourceError> {
+        let readers = Readers::default();
+        let mut reader = Reader::<Preview>::open(backend, &readers, topic, None).await?;
+        reader.traversal.spans.push(Span::new(0, 0..1));
+        reader.read_batch(&self.batch()).await?;
+        reader.traversal.visitor.0.ok_or_else(|| SourceError::Invalid(TOO_LARGE.to_owned()))
     }
-    is_partial |= has_failed;
-    Ok(NewestRecords { is_partial, ..reader.traversal.visitor })
 }
+
+#[derive(Default)]
+struct Preview(Option<RecordView>);
 
 /// Reads and decodes a whole record.
 pub(crate) async fn one(
@@ -154,9 +123,9 @@ async fn logs<V: Visitor>(reader: &mut Reader<'_, V>) -> BTreeMap<i32, Range<i64
     ends.into_iter().filter_map(|(it, end)| Some((it, *starts.get(&it)?..end))).collect()
 }
 
-impl Visitor for NewestRecords {
+impl Visitor for Preview {
     fn wants(&self, _: i32) -> bool {
-        self.bytes <= BYTES_MAX
+        self.0.is_none()
     }
 
     fn visit(
@@ -165,15 +134,7 @@ impl Visitor for NewestRecords {
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
-        let key = (record.timestamp, batch.partition, record.offset);
-        let at =
-            self.records.partition_point(|it| (it.timestamp_ms, it.partition, it.offset) > key);
-        if at < RECORDS_MAX {
-            self.records.insert(at, RecordView::new(batch, record, decoder, PREVIEW)?);
-            self.records.truncate(RECORDS_MAX);
-        }
-        *self.counts.entry(batch.partition).or_default() += 1;
-        self.bytes += record.key.map_or(0, <[u8]>::len) + record.value.map_or(0, <[u8]>::len);
+        self.0 = Some(RecordView::new(batch, record, decoder, PREVIEW)?);
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use crate::backend::Backend;
 use crate::groups::{self, Denial};
 use crate::query::{TIMEOUT, denial, error_text, explain, is_denied, timed};
-use crate::snapshot::{Broker, Offsets, Partition, Section, Snapshot, Topic};
+use crate::snapshot::{Broker, Offsets, Partition, Scope, Section, Snapshot, Topic};
 use crate::source::SourceError;
 
 /// Denied requests are repeated at this interval, because brokers audit every denial.
@@ -74,10 +74,9 @@ impl Sampler {
         has_controller: Option<bool>,
     ) -> Result<Snapshot, ClientError> {
         let response = Box::pin(metadata_with_operations(client)).await?;
-        let may_describe = match response.cluster_authorized_operations {
-            i32::MIN => !self.is_cluster_denied,
-            bits => bits & (1 << Operation::Describe.code()) != 0,
-        };
+        let bits = response.cluster_authorized_operations;
+        let allows = |it: Operation| (bits != i32::MIN).then(|| bits & (1 << it.code()) != 0);
+        let may_describe = allows(Operation::Describe).unwrap_or(!self.is_cluster_denied);
         let mut snapshot = from_metadata(&response);
         let metadata = Metadata::from(response);
         let known = match has_controller {
@@ -111,6 +110,12 @@ impl Sampler {
             snapshot.gaps.insert(Section::Moves, denial("Describe on the cluster"));
             Box::pin(self.add_tenant_sizes(client, &metadata, &mut snapshot)).await;
         }
+        snapshot.scope = Scope {
+            describes_cluster: !self.is_cluster_denied,
+            describes_configs: allows(Operation::DescribeConfigs).unwrap_or(true),
+            is_unrestricted: allows(Operation::ClusterAction).unwrap_or(!self.is_cluster_denied),
+            has_tenant: self.has_tenant == Some(true),
+        };
         Ok(snapshot)
     }
 

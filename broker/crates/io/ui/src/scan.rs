@@ -4,31 +4,41 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_client::cluster::{EARLIEST, LATEST};
-use barnabas_records::Record;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::batches::{BatchContext, Skipped, Span, Visitor};
-use crate::decoding::{Decoder, MissingSchema};
-use crate::filter::{Filter, Verdict};
-use crate::reader::{FETCH_BYTES, Reader, Readers, TRUNCATED};
+use crate::batches::{Skipped, Span};
+use crate::filter::Filter;
+use crate::matches::Matches;
+use crate::query::TIMEOUT;
+use crate::reader::{DELAYED, FETCH_BYTES, Reader, Readers, TRUNCATED};
 use crate::source::SourceError;
-use crate::view::{PREVIEW, RecordView};
+use crate::view::RecordView;
 
 const SLICE: Duration = Duration::from_secs(1);
 const MATCHES_MAX: usize = 100;
-/// A slice ends once its matches have this much text.
 const MATCH_BYTES_MAX: usize = 256 << 10;
+/// The number of records of `/records`.
+const NEWEST_MAX: usize = 50;
+/// Logs can only be read forward, so a backward scan reads one window of offsets after another.
+const WINDOW_START: i64 = 50;
+const WINDOW_MAX: i64 = 1 << 24;
+const WINDOW_GROWTH: i64 = 4;
 
-/// The partition, next offset and end offset of each started partition, in reading order.
+/// The partition, first offset and end offset of the unread range of each started partition.
 type Cursor = Vec<(i32, i64, i64)>;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ScanRequest {
     /// Applies to the partitions that are not in the cursor.
     start: Start,
+    /// Whether to read the records before `start`, newest first.
+    backward: bool,
+    /// The last time to read, in milliseconds since the epoch.
+    stop: Option<i64>,
     partition: Option<i32>,
     filter: Filter,
     /// Whether to include the records that were appended after the first slice.
@@ -36,18 +46,22 @@ pub(crate) struct ScanRequest {
     cursor: Cursor,
     /// From the previous slice.
     topic: Option<InitialTopic>,
+    /// From the previous slice.
+    window: Option<i64>,
 }
 
 /// The topic at the start of a search.
 #[derive(Debug, Deserialize, Serialize)]
-struct InitialTopic {
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct InitialTopic {
     id: String,
     last_partition: i32,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Start {
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) enum Start {
     #[default]
     Earliest,
     Latest,
@@ -57,11 +71,27 @@ enum Start {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Slice {
-    #[serde(flatten)]
-    matches: Matches,
+    /// In reading order.
+    records: Vec<RecordView>,
+    /// Whether no unread record precedes one of these.
+    is_settled: bool,
+    scanned: usize,
+    /// Records that may match, but cannot be decoded.
+    undecoded: usize,
+    /// The partition and offset of the first such record.
+    first_undecoded: Option<(i32, i64)>,
+    /// Whether a record had the field of the filter; null if none was checked for it.
+    has_field: Option<bool>,
+    /// Why the filter may not mean what its author intends.
+    problem: Option<String>,
+    /// The offsets at which this slice has started partitions.
+    started: Vec<(i32, i64)>,
     cursor: Cursor,
     topic: InitialTopic,
+    /// The offsets per partition that a backward scan reads next.
+    window: i64,
     /// Decompressed bytes read.
     bytes: usize,
     /// Offsets that this slice has passed.
@@ -76,23 +106,13 @@ pub(crate) struct Slice {
     throttle_ms: u64,
 }
 
-#[derive(Debug, Default, Serialize)]
-struct Matches {
+/// The newest records of a topic by their timestamps.
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct NewestRecords {
     records: Vec<RecordView>,
-    scanned: usize,
-    /// Records that may match, but cannot be decoded.
-    undecoded: usize,
-    /// The partition and offset of the first such record.
-    first_undecoded: Option<(i32, i64)>,
-    #[serde(skip)]
-    filter: Filter,
-    /// Maximum matches per partition, so that one partition cannot fill the slice.
-    #[serde(skip)]
-    share: usize,
-    #[serde(skip)]
-    counts: BTreeMap<i32, usize>,
-    #[serde(skip)]
-    text_bytes: usize,
+    /// Whether newer records may be missing because they are too large or unreadable.
+    is_partial: bool,
 }
 
 pub(crate) async fn scan(
@@ -101,8 +121,48 @@ pub(crate) async fn scan(
     topic: &str,
     mut request: ScanRequest,
 ) -> Result<Slice, SourceError> {
-    request.filter.validate()?;
-    let mut reader = Reader::<Matches>::open(backend, readers, topic, request.partition).await?;
+    request.filter.prepare()?;
+    let is_whole = request.cursor.is_empty() && !request.follow;
+    let filter = std::mem::take(&mut request.filter);
+    let mut matches = Matches::new(filter, request.backward, MATCHES_MAX, MATCH_BYTES_MAX);
+    matches.times = request.stop.map(|stop| match request.start {
+        _ if request.backward => stop..=i64::MAX,
+        Start::Time(start) => start..=stop,
+        _ => i64::MIN..=stop,
+    });
+    let reader = Reader::open(backend, readers, topic, request.partition).await?;
+    let slice = read(reader, request, matches, SLICE).await?;
+    // Names and values may contain any character, so only a search without a match is rejected.
+    match &slice.problem {
+        Some(problem) if is_whole && slice.is_done && slice.records.is_empty() => {
+            Err(SourceError::Invalid(problem.clone()))
+        }
+        _ => Ok(slice),
+    }
+}
+
+pub(crate) async fn newest(
+    backend: &Backend,
+    readers: &Readers,
+    topic: &str,
+) -> Result<NewestRecords, SourceError> {
+    let request = ScanRequest { start: Start::Latest, backward: true, ..ScanRequest::default() };
+    let matches = Matches::new(Filter::default(), true, NEWEST_MAX, usize::MAX);
+    let reader = Reader::open(backend, readers, topic, None).await?;
+    let slice = read(reader, request, matches, TIMEOUT).await?;
+    let has_failed = !slice.unavailable.is_empty() || !slice.skipped.is_empty();
+    if !slice.is_settled && !has_failed && slice.records.is_empty() {
+        return Err(SourceError::Busy(DELAYED.to_owned()));
+    }
+    Ok(NewestRecords { is_partial: has_failed || !slice.is_settled, records: slice.records })
+}
+
+async fn read(
+    mut reader: Reader<'_, Matches>,
+    mut request: ScanRequest,
+    matches: Matches,
+    time: Duration,
+) -> Result<Slice, SourceError> {
     let initial = request.topic.take().unwrap_or_else(|| InitialTopic {
         id: reader.topic_id.clone(),
         last_partition: reader.partitions.last().copied().unwrap_or(0),
@@ -110,24 +170,52 @@ pub(crate) async fn scan(
     if initial.id != reader.topic_id {
         return Err(SourceError::Invalid("The topic was recreated. Start again.".to_owned()));
     }
-    let spans = locate(&mut reader, &request, initial.last_partition).await?;
-    if request.filter != Filter::default() {
+    let mut spans = locate(&mut reader, &request, initial.last_partition).await?;
+    let started = spans.iter().skip(request.cursor.len());
+    let origin = |it: &Span| if request.backward { it.offsets.end } else { it.offsets.start };
+    let started = started.map(|it| (it.partition, origin(it))).collect();
+    if !matches.filter.is_empty() {
         reader.partition_bytes = FETCH_BYTES;
     }
-    let before = count_offsets(&spans);
-    let unfinished = spans.iter().filter(|span| !span.offsets.is_empty()).count();
-    let share = (MATCHES_MAX / unfinished.max(1)).max(1);
-    reader.traversal.visitor = Matches { filter: request.filter, share, ..Matches::default() };
-    reader.traversal.spans = spans;
-    reader.read(Instant::now() + SLICE).await?;
+    reader.traversal.visitor = matches;
+    let (before, deadline) = (count_offsets(&spans), Instant::now() + time);
+    let mut window = request.window.unwrap_or(WINDOW_START).clamp(1, WINDOW_MAX);
+    if request.backward {
+        Box::pin(read_backward(&mut reader, &mut spans, &mut window, deadline)).await?;
+    } else {
+        reader.traversal.spans = spans;
+        reader.read(deadline).await?;
+        spans = std::mem::take(&mut reader.traversal.spans);
+    }
     let Reader { traversal, unavailable, throttled_until, .. } = reader;
-    let remaining = count_offsets(&traversal.spans);
+    let mut matches = traversal.visitor;
+    let mut is_settled = true;
+    for Span { partition, offsets, .. } in &mut spans {
+        if matches.has_passed(*partition) {
+            offsets.start = offsets.end;
+        }
+        is_settled &= offsets.is_empty() || !matches.may_precede(*partition);
+        match matches.dropped(*partition) {
+            Some(offset) if request.backward => offsets.end = offsets.end.max(offset + 1),
+            Some(offset) => offsets.start = offset,
+            None => {}
+        }
+    }
+    let remaining = count_offsets(&spans);
     let throttle = throttled_until.map(|it| it.saturating_duration_since(Instant::now()));
-    let cursor = traversal.spans.iter().map(|it| (it.partition, it.offsets.start, it.offsets.end));
     Ok(Slice {
-        matches: traversal.visitor,
-        cursor: cursor.collect(),
+        records: matches.take_records(),
+        is_settled,
+        // The next slice reads the rest again.
+        scanned: matches.scanned.min(usize::try_from(before - remaining).unwrap_or(0)),
+        undecoded: matches.undecoded,
+        first_undecoded: matches.first_undecoded,
+        has_field: matches.filter.has_field(),
+        problem: matches.filter.problem(),
+        started,
+        cursor: spans.iter().map(|it| (it.partition, it.offsets.start, it.offsets.end)).collect(),
         topic: initial,
+        window,
         bytes: traversal.bytes,
         advanced: before - remaining,
         remaining,
@@ -138,12 +226,63 @@ pub(crate) async fn scan(
     })
 }
 
-/// Returns the spans of the cursor, and of the available partitions that it lacks.
+/// Reads windows from the ends of `spans`. One that is not read in time is read again, smaller.
+async fn read_backward(
+    reader: &mut Reader<'_, Matches>,
+    spans: &mut [Span],
+    window: &mut i64,
+    deadline: Instant,
+) -> Result<(), SourceError> {
+    let mut spans = BTreeMap::from_iter(spans.iter_mut().map(|it| (it.partition, &mut it.offsets)));
+    loop {
+        let Reader { traversal, unavailable, .. } = &mut *reader;
+        let unread = spans.iter().filter(|(it, offsets)| {
+            !offsets.is_empty() && traversal.visitor.needs(**it) && !unavailable.contains_key(it)
+        });
+        let last = |end: i64, start| end.saturating_sub(*window).max(start)..end;
+        traversal.spans =
+            unread.map(|(it, all)| Span::new(*it, last(all.end, all.start))).collect();
+        if traversal.spans.is_empty() {
+            break;
+        }
+        let started = Instant::now();
+        reader.read(started + TIMEOUT).await?;
+        let mut is_late = false;
+        for Span { partition, offsets, .. } in reader.traversal.spans.drain(..) {
+            let Some(all) = spans.get_mut(&partition) else { continue };
+            if offsets.is_empty() {
+                all.end = last(all.end, all.start).start;
+                reader.traversal.visitor.complete(partition);
+            } else {
+                is_late |= !reader.unavailable.contains_key(&partition);
+                reader.traversal.visitor.abandon(partition, all.end);
+            }
+        }
+        if is_late {
+            *window = (*window / (WINDOW_GROWTH * WINDOW_GROWTH)).max(1);
+            return Ok(());
+        }
+        if started.elapsed() < SLICE / 4 {
+            *window = (*window * WINDOW_GROWTH).min(WINDOW_MAX);
+        }
+        if Instant::now() >= deadline {
+            break;
+        }
+    }
+    let matches = &reader.traversal.visitor;
+    if matches.is_full() {
+        *window = (matches.count() as i64).clamp(1, WINDOW_START);
+    }
+    Ok(())
+}
+
+/// Returns the spans of the cursor, and then those of the available partitions that it lacks.
 async fn locate(
     reader: &mut Reader<'_, Matches>,
     request: &ScanRequest,
     last_partition: i32,
 ) -> Result<Vec<Span>, SourceError> {
+    let ScanRequest { backward, follow, .. } = *request;
     let (time, lowest) = match request.start {
         Start::Earliest => (EARLIEST, 0),
         Start::Latest => (LATEST, 0),
@@ -153,23 +292,40 @@ async fn locate(
     let all = reader.partitions.clone();
     let new = unstarted(&all, &request.cursor)?;
     // Ends come first, so that a record appended between the lookups is not passed over.
-    let ends = reader.offsets(if request.follow { &all } else { &new }, LATEST).await;
+    let ends = reader.offsets(if follow { &all } else { &new }, LATEST).await;
     let starts = reader.offsets(&new, time).await;
+    let log_starts = reader.offsets(if backward { &all } else { &[] }, EARLIEST).await;
+    let stops = match request.stop.filter(|_| backward) {
+        Some(stop) => Some(reader.offsets(&new, stop.max(0)).await),
+        None => None,
+    };
+    let first =
+        |partition, offset: i64| log_starts.get(&partition).map_or(offset, |it| offset.max(*it));
     let mut spans = Vec::new();
     for (partition, next, end) in &request.cursor {
-        let latest = ends.get(partition).unwrap_or(end);
+        let latest = ends.get(partition).filter(|_| !backward).unwrap_or(end);
         if latest < next.min(end) {
             return Err(SourceError::Invalid(TRUNCATED.to_owned()));
         }
-        spans.push(Span::new(*partition, *next..*latest));
+        spans.push(Span::new(*partition, first(*partition, *next)..*latest));
     }
     for (partition, start) in starts {
         let Some(&end) = ends.get(&partition) else { continue };
         // A time after the last record yields -1.
-        let start = if start < 0 { end } else { start.max(lowest) };
+        let offset = |found: i64| if found < 0 { end } else { found };
+        let stop = match stops.as_ref().map(|it| it.get(&partition)) {
+            Some(None) => continue,
+            stop => stop.flatten().copied().map(offset),
+        };
         // All records of a partition that was added during the search are new.
-        let start = if time == LATEST && partition > last_partition { 0 } else { start };
-        spans.push(Span::new(partition, start..end));
+        let is_added = time == LATEST && partition > last_partition;
+        let start = if is_added { 0 } else { offset(start).max(lowest) };
+        let offsets = if backward {
+            first(partition, stop.unwrap_or(0))..start.min(end)
+        } else {
+            (if follow { start } else { start.min(end) })..end
+        };
+        spans.push(Span::new(partition, offsets));
     }
     Ok(spans)
 }
@@ -187,37 +343,6 @@ fn unstarted(partitions: &[i32], cursor: &[(i32, i64, i64)]) -> Result<Vec<i32>,
 fn count_offsets(spans: &[Span]) -> i64 {
     let lengths = spans.iter().map(|it| it.offsets.end.saturating_sub(it.offsets.start).max(0));
     lengths.fold(0, i64::saturating_add)
-}
-
-impl Visitor for Matches {
-    fn wants(&self, partition: i32) -> bool {
-        self.records.len() < MATCHES_MAX
-            && self.text_bytes < MATCH_BYTES_MAX
-            && self.counts.get(&partition).is_none_or(|count| *count < self.share)
-    }
-
-    fn visit(
-        &mut self,
-        batch: BatchContext,
-        record: &Record<'_>,
-        decoder: &mut Decoder,
-    ) -> Result<(), MissingSchema> {
-        match self.filter.check(record, decoder)? {
-            Verdict::Match => {
-                let view = RecordView::new(batch, record, decoder, PREVIEW)?;
-                self.text_bytes += view.text_bytes();
-                self.records.push(view);
-                *self.counts.entry(batch.partition).or_default() += 1;
-            }
-            Verdict::Unknown => {
-                self.undecoded += 1;
-                self.first_undecoded.get_or_insert((batch.partition, record.offset));
-            }
-            Verdict::Mismatch => {}
-        }
-        self.scanned += 1;
-        Ok(())
-    }
 }
 
 #[cfg(test)]

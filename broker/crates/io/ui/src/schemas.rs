@@ -31,6 +31,7 @@ pub struct Schemas {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SubjectList {
     subjects: Vec<SubjectSummary>,
     left_out: usize,
@@ -38,6 +39,7 @@ pub(crate) struct SubjectList {
 
 /// A row of the subject list.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SubjectSummary {
     /// The subject.
     pub name: String,
@@ -47,6 +49,7 @@ pub(crate) struct SubjectSummary {
 
 /// Identifies a version of a subject.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct VersionSummary {
     /// The version number.
     pub version: i32,
@@ -58,6 +61,7 @@ pub(crate) struct VersionSummary {
 
 /// A subject with one of its versions.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct SubjectDetail {
     /// All undeleted versions, ascending.
     pub versions: Vec<i32>,

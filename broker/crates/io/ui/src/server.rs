@@ -105,7 +105,7 @@ impl Server {
             return failure(status, reason);
         }
         if !path.starts_with("/api/") {
-            return match asset(path) {
+            return match asset(path, headers) {
                 Some(file) if method == Method::GET => file,
                 Some(_) => wrong_method("GET"),
                 None => failure(StatusCode::NOT_FOUND, "Page not found."),

@@ -1,5 +1,6 @@
 //! Dispatches API requests to their handlers.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use futures::FutureExt;
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use warp::http::StatusCode;
 
-use crate::backend::Backend;
+use crate::backend::{Action, Backend, Managed};
 use crate::message::{Request, Response, content, failure, wrong_method};
 use crate::monitor::Monitor;
 use crate::rates::Window;
@@ -17,8 +18,8 @@ use crate::reader::Readers;
 use crate::routes::{self, Handler, ROUTES, Route};
 use crate::schemas::Schemas;
 use crate::source::{Query, SourceError};
-use crate::views::{acls, backups, configs, links, tenants};
-use crate::{actions, groups, records, scan, summary};
+use crate::views::{acls, backups, configs, group, links, tenants};
+use crate::{actions, records, scan, summary};
 
 /// Bounds the memory and broker load of the queries that neither share a snapshot nor read records.
 const QUERIES_MAX: usize = 2;
@@ -41,7 +42,18 @@ struct Parameters {
     partition: Option<i32>,
     offset: Option<i64>,
     link: Option<String>,
+    topic: Option<String>,
     all: bool,
+}
+
+/// What the host offers.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct Features<'a> {
+    #[cfg_attr(test, ts(type = "string[]"))]
+    actions: &'a BTreeSet<Action>,
+    managed: Option<&'a Managed>,
+    registry: bool,
 }
 
 impl Ui {
@@ -103,7 +115,7 @@ impl Ui {
         if matches!(route.handler, Handler::Reset | Handler::CreateTopic) {
             self.monitor.invalidate();
         }
-        if matches!(route.handler, Handler::Members) {
+        if matches!(route.handler, Handler::Group | Handler::Members) {
             self.monitor.allow_group(&query.group);
         }
         Ok(body)
@@ -120,19 +132,18 @@ impl Ui {
         let client = &backend.client;
         Ok(match handler {
             Handler::Routes => json(ready(Ok(ROUTES))),
-            Handler::Features => json(ready(Ok(serde_json::json!({
-                "actions": backend.actions,
-                "managed": backend.managed,
-                "registry": backend.schemas.is_some(),
-            })))),
+            Handler::Features => json(ready(Ok(Features {
+                actions: &backend.actions,
+                managed: backend.managed.as_ref(),
+                registry: backend.schemas.is_some(),
+            }))),
             Handler::Cluster => self.summarize(|it| encode(&summary::cluster(it))),
             Handler::Partitions => {
                 self.summarize(move |it| encode(&summary::partitions(it, name)?))
             }
-            Handler::Offsets => {
-                self.summarize(move |it| encode(&summary::offsets(&it.current, &query.group)?))
-            }
-            Handler::Records => json(records::newest(backend, readers, name)),
+            Handler::Group => self.queue(json(group::detail(backend, readers, &query.group))),
+            Handler::Offsets => self.queue(json(group::offsets(backend, &query.group))),
+            Handler::Records => json(scan::newest(backend, readers, name)),
             Handler::Record => {
                 let (Some(partition), Some(offset)) = (query.partition, query.offset) else {
                     return Err(invalid("specify a partition and an offset"));
@@ -142,7 +153,7 @@ impl Ui {
             Handler::Scan => json(scan::scan(backend, readers, name, parse(body)?)),
             Handler::TopicConfigs => self.queue(json(configs::topic(client, name, query.all))),
             Handler::BrokerConfigs => self.queue(json(configs::broker(client, name))),
-            Handler::Members => self.queue(json(groups::members(backend, &query.group))),
+            Handler::Members => self.queue(json(group::members(backend, &query.group))),
             Handler::Subjects => match &backend.schemas {
                 Some(schemas) => self.queue(json(schemas.subjects())),
                 None => json(ready(Ok(()))),
@@ -151,11 +162,12 @@ impl Ui {
                 Some(schemas) => self.queue(json(schemas.subject(&query.subject, query.version))),
                 None => return Err(SourceError::not_found("Schema registry")),
             },
-            Handler::Acls => self.queue(json(acls::list(client))),
+            Handler::Acls => self.queue(json(acls::list(client, query.topic.as_deref()))),
             Handler::Tenants => self.queue(json(tenants::list(client))),
             Handler::Links => self.queue(json(links::list(client, query.link.as_deref()))),
             Handler::Backups => self.queue(json(backups::list(client))),
             Handler::Host(endpoint) => self.queue(backend.host.endpoint(endpoint)),
+            Handler::PreviewProduce => json(actions::preview_produce(backend, parse(body)?)),
             Handler::Produce => json(actions::produce(backend, parse(body)?)),
             Handler::PreviewResend => json(actions::preview_resend(backend, parse(body)?)),
             Handler::Resend => json(actions::resend(backend, parse(body)?)),

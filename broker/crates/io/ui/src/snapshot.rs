@@ -35,11 +35,28 @@ pub struct Snapshot {
     pub problems: Vec<String>,
     /// The sections that are missing or incomplete, each with its cause.
     pub gaps: BTreeMap<Section, String>,
+    /// What the user may see of the cluster itself.
+    pub scope: Scope,
+}
+
+/// A user's view of the cluster itself.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub struct Scope {
+    /// Describe on the cluster: ACLs, replica moves, and the sizes of all topics.
+    pub describes_cluster: bool,
+    /// DescribeConfigs on the cluster: broker configs, links, backups and all tenants.
+    pub describes_configs: bool,
+    /// Whether the user may do anything to the cluster, and so presumably sees every topic.
+    pub is_unrestricted: bool,
+    /// Whether the user sees a tenant, although it cannot describe the cluster.
+    pub has_tenant: bool,
 }
 
 /// A part of a snapshot that can fail independently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub enum Section {
     /// Log start and end offsets.
     Offsets,
@@ -57,6 +74,7 @@ pub enum Section {
 
 /// A broker.
 #[derive(Clone, Debug, Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "BrokerState"))]
 pub struct Broker {
     /// Whether the broker is in the metadata and responds.
     pub is_online: bool,
@@ -79,6 +97,7 @@ pub struct Topic {
 
 /// A partition.
 #[derive(Clone, Debug, Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Placement"))]
 pub struct Partition {
     /// `None` if the partition is offline.
     pub leader: Option<i32>,

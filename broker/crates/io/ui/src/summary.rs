@@ -1,4 +1,4 @@
-//! Builds the JSON responses from snapshots. `web/types.d.ts` declares the same shapes.
+//! Builds the JSON responses from snapshots.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,14 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::rates::Window;
-use crate::snapshot::{Broker, Group, Partition, Section, Snapshot, Topic};
+use crate::snapshot::{Broker, Group, Partition, Scope, Section, Snapshot, Topic};
 use crate::source::SourceError;
 
 /// Maximum number of topics, groups, moves and subjects in a response, each.
 pub(crate) const ROWS_MAX: usize = 20_000;
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Cluster"))]
 pub(crate) struct ClusterSummary<'a> {
     name: &'a str,
     controller: Option<i32>,
@@ -24,21 +25,25 @@ pub(crate) struct ClusterSummary<'a> {
     health: Health,
     problems: &'a [String],
     is_truncated: bool,
+    #[cfg_attr(test, ts(type = "ClusterStatus | null"))]
     status: Option<&'a Value>,
     gaps: &'a BTreeMap<Section, String>,
+    scope: Scope,
 }
 
 #[derive(Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 struct Health {
     partitions: usize,
     offline: usize,
     under_replicated: usize,
     /// Whether a probe failed, so that the counts may be too low.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_stale: bool,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Broker"))]
 struct BrokerRow<'a> {
     id: i32,
     #[serde(flatten)]
@@ -48,6 +53,7 @@ struct BrokerRow<'a> {
 }
 
 #[derive(Default, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 struct Load {
     replicas: usize,
     leaders: usize,
@@ -57,6 +63,7 @@ struct Load {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Topic"))]
 struct TopicRow<'a> {
     name: &'a str,
     is_internal: bool,
@@ -70,6 +77,7 @@ struct TopicRow<'a> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Group"))]
 struct GroupRow<'a> {
     name: &'a str,
     state: &'a str,
@@ -77,10 +85,13 @@ struct GroupRow<'a> {
     /// Pairs of topic and lag.
     topics: Vec<(&'a str, Option<i64>)>,
     lag: Option<i64>,
+    /// The partitions that `lag` leaves out, because they have no commit or no leader.
+    unknown_partitions: usize,
     commit_rate: Option<f64>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Move"))]
 struct MoveRow<'a> {
     topic: &'a str,
     index: i32,
@@ -92,21 +103,13 @@ struct MoveRow<'a> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Partition"))]
 pub(crate) struct PartitionRow<'a> {
     index: i32,
     #[serde(flatten)]
     partition: &'a Partition,
     bytes: Option<i64>,
     record_rate: Option<f64>,
-}
-
-#[derive(Serialize)]
-pub(crate) struct OffsetRow<'a> {
-    topic: &'a str,
-    index: i32,
-    committed: Option<i64>,
-    end: Option<i64>,
-    lag: Option<i64>,
 }
 
 pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
@@ -125,6 +128,7 @@ pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
         is_truncated: topics.len().max(groups.len()) > ROWS_MAX || moves.next().is_some(),
         status: snapshot.status.as_ref(),
         gaps: &snapshot.gaps,
+        scope: snapshot.scope,
     }
 }
 
@@ -136,24 +140,6 @@ pub(crate) fn partitions<'a>(
     let rows = topic.partitions.iter().map(|(index, partition)| {
         let record_rate = window.record_rate(name, *index, partition);
         PartitionRow { index: *index, partition, bytes: partition.bytes(), record_rate }
-    });
-    Ok(rows.collect())
-}
-
-pub(crate) fn offsets<'a>(
-    snapshot: &'a Snapshot,
-    name: &str,
-) -> Result<Vec<OffsetRow<'a>>, SourceError> {
-    let group = snapshot.groups.get(name).ok_or_else(|| SourceError::not_found("Group"))?;
-    if group.offsets.is_none() {
-        return Err(SourceError::Unavailable("This group's offsets are unavailable.".to_owned()));
-    }
-    let lag = snapshot.lag(group);
-    let rows = lag.partitions().filter_map(|(topic, index, it)| {
-        let is_assigned = || group.subscribed.iter().any(|name| name == topic);
-        let row =
-            OffsetRow { topic, index, committed: it.committed, end: it.end, lag: it.records() };
-        (it.committed.is_some() || is_assigned()).then_some(row)
     });
     Ok(rows.collect())
 }
@@ -221,6 +207,7 @@ fn group<'a>(window: &Window, name: &'a str, group: &'a Group) -> GroupRow<'a> {
         state: &group.state,
         members: group.members,
         lag: lag.records(),
+        unknown_partitions: lag.unknown_partitions(),
         topics: lag.records_by_topic(),
         commit_rate: total_rate(offsets.map(|(at, offset)| window.commit_rate(name, at, *offset))),
     }

@@ -26,32 +26,39 @@ pub(crate) struct Extent {
 }
 
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "KafkaRecord"))]
 pub(crate) struct RecordView {
     pub partition: i32,
     pub offset: i64,
     pub timestamp_ms: i64,
     /// Set if JavaScript would round the number, as with a producer that writes nanoseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     exact_timestamp: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     transaction: Option<Uncommitted>,
-    key: Option<Part>,
-    value: Option<Part>,
+    pub key: Option<Part>,
+    pub value: Option<Part>,
     headers: Vec<(Excerpt, Option<Excerpt>)>,
     headers_left_out: usize,
 }
 
 /// A key or value.
 #[derive(Debug, Serialize)]
-struct Part {
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct Part {
     #[serde(flatten)]
     excerpt: Excerpt,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(type = "number | string"))]
     schema_id: Option<Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(type = "string"))]
     format: Option<Format>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    /// The data as a `Long`, if it was decoded but may only resemble a schema id and a payload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    long: Option<String>,
 }
 
 impl RecordView {
@@ -70,8 +77,12 @@ impl RecordView {
             offset: record.offset,
             timestamp_ms: record.timestamp,
             exact_timestamp: is_large.then(|| record.timestamp.to_string()),
-            value: decoder.decode(record, Side::Value)?.map(|it| Part::new(it, extent.value_bytes)),
-            key: decoder.decode(record, Side::Key)?.map(|it| Part::new(it, extent.key_bytes)),
+            value: decoder
+                .decode(record, Side::Value)?
+                .map(|it| Part::new(it, record.value, extent.value_bytes)),
+            key: decoder
+                .decode(record, Side::Key)?
+                .map(|it| Part::new(it, record.key, extent.key_bytes)),
             headers: headers.map(|it| (cut(it.key), it.value.map(cut))).collect(),
             headers_left_out: record.headers().skip(extent.headers).count(),
         })
@@ -85,13 +96,16 @@ impl RecordView {
 }
 
 impl Part {
-    fn new(data: Data<'_>, max: usize) -> Self {
+    fn new(data: Data<'_>, raw: Option<&[u8]>, max: usize) -> Self {
         let schema_id = data.schema_id.map(|id| match id {
             SchemaId::Id(number) => Value::from(number),
             SchemaId::Guid(_) => Value::from(id.to_string()),
         });
         let excerpt = Excerpt::new(&data.bytes, max);
-        Self { excerpt, schema_id, format: data.format, error: data.error }
+        let is_decoded = data.format.is_some() && data.error.is_none();
+        let long = raw.filter(|_| is_decoded).and_then(|it| it.try_into().ok());
+        let long = long.map(|it| i64::from_be_bytes(it).to_string());
+        Self { excerpt, schema_id, format: data.format, error: data.error, long }
     }
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod acls;
 pub(crate) mod backups;
 pub(crate) mod configs;
+pub(crate) mod group;
 pub(crate) mod links;
-mod listing;
+pub(crate) mod listing;
 pub(crate) mod tenants;

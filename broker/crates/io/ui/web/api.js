@@ -1,7 +1,7 @@
 // Requests to the server, and a cache for the details of the current view.
 
 import { redraw } from "./dom.js";
-import { viewSignal } from "./router.js";
+import { viewSignal, withParams } from "./router.js";
 
 const TIMEOUT_MS = 60_000;
 const UNREACHABLE = location.protocol === "https:"
@@ -9,6 +9,8 @@ const UNREACHABLE = location.protocol === "https:"
   : "Check that the command serving this page is running.";
 
 /** @template T @typedef {{ data?: T, error?: RequestError }} Loaded */
+/** @template {keyof Routes} R @typedef {Loaded<Routes[R]["response"]>} Reply */
+/** @typedef {import("./router.js").Changes} Parameters The placeholder's value, and the query. */
 
 /** @type {Map<string, Loaded<any> & { version?: unknown, isLoading?: boolean }>} */
 const details = new Map();
@@ -67,16 +69,19 @@ export async function loadCluster() {
 /**
  * Returns the cached response, and reloads it in the background if `version` has changed. Denied
  * requests are not repeated, because brokers log every denial. A transient error keeps the data.
- * @param {string} path
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {Parameters} [parameters]
  * @param {unknown} [version] By default, changes with every poll.
- * @returns {Loaded<any>}
+ * @returns {Reply<R>}
  */
-export function detail(path, version = generation) {
+export function detail(route, parameters = {}, version = generation) {
+  const path = pathOf(route, parameters);
   const entry = details.get(path) ?? {};
   const wanted = entry.error ? generation : version;
   if (!entry.isLoading && entry.version !== wanted && entry.error?.status !== 403) {
     details.set(path, Object.assign(entry, { isLoading: true }));
-    get(path, viewSignal()).then(({ data, error }) => {
+    get(route, parameters, viewSignal()).then(({ data, error }) => {
       if (!error?.isTransient) entry.data = data;
       Object.assign(entry, { error, isLoading: false });
       entry.version = error ? generation : version;
@@ -88,11 +93,36 @@ export function detail(path, version = generation) {
 
 export const clearDetails = () => details.clear();
 
-/** @param {string} path @param {AbortSignal} [signal] */
-export const get = (path, signal) => request(path, undefined, signal);
+/**
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {Parameters} [parameters]
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Reply<R>>}
+ */
+export const get = (route, parameters = {}, signal) =>
+  request(pathOf(route, parameters), undefined, signal);
 
-/** @param {string} path @param {object} body @param {AbortSignal} [signal] */
-export const post = (path, body, signal) => request(path, body, signal);
+/**
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {Partial<Routes[R]["body"]>} body
+ * @param {Parameters} [parameters]
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Reply<R>>}
+ */
+export const post = (route, body, parameters = {}, signal) =>
+  request(pathOf(route, parameters), body ?? {}, signal);
+
+/** @param {string} route @param {Parameters} parameters */
+function pathOf(route, parameters) {
+  const query = { ...parameters };
+  const path = route.replace(/\{(\w+)\}/, (_, name) => {
+    query[name] = null;
+    return encodeURIComponent(parameters[name] ?? "");
+  });
+  return withParams(path, query);
+}
 
 /** @param {typeof recover} handler Returns the error to report, or nothing to retry once. */
 export function onUnauthenticated(handler) {

@@ -22,7 +22,7 @@ import { linksView } from "./views/links.js";
 import { operationsView } from "./views/operations.js";
 import { overview } from "./views/overview.js";
 import { recordView } from "./views/record.js";
-import { schemasView, subjectView } from "./views/schemas.js";
+import { offersSchemas, schemasView, subjectView } from "./views/schemas.js";
 import { tenantsView } from "./views/tenants.js";
 import { topicView } from "./views/topic.js";
 import { topicsView } from "./views/topics.js";
@@ -69,7 +69,7 @@ function view(data, [section, name, tab]) {
       return name === undefined ? groupsView(data) : groupView(data, name);
     case "connect": return connectView(data, name, tab);
     case "operations": return operationsView(data);
-    case "acls": return aclsView();
+    case "acls": return aclsView(data);
     case "tenants": return tenantsView(name);
     case "links": return linksView(name);
     case "backups": return backupsView();
@@ -127,10 +127,22 @@ function navigation() {
     groups: cluster?.groups.length,
     operations: cluster?.moves.length,
   };
-  const shown = SECTIONS.filter(([name]) => name !== "connect" || cluster && inKubernetes(cluster));
+  const { describes_cluster, describes_configs, has_tenant } = cluster?.scope ?? {};
+  /** @type {Record<string, unknown>} The other sections need no permission. */
+  const usable = {
+    schemas: offersSchemas(),
+    connect: cluster && inKubernetes(cluster),
+    operations: describes_cluster || cluster?.status,
+    acls: describes_cluster,
+    tenants: describes_configs || has_tenant,
+    links: describes_configs,
+    backups: describes_configs,
+  };
+  const shown = SECTIONS.filter(([name]) => !(name in usable) || usable[name]);
   const current = route()[0] === "create-topic" ? "topics" : route()[0];
   return shown.map(([name, label]) =>
     el("a", [icon(name), label, counts[name] ? el("small", compact(counts[name])) : null], {
+      key: name,
       href: href(name),
       "aria-current": name === current && "page",
     }));

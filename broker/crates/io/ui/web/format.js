@@ -30,6 +30,7 @@ export const byteRate = known((value) => `${bytes(value)}/s`);
 
 export const duration = known((seconds) => {
   const minutes = Math.floor(seconds / 60);
+  if (minutes >= 48 * 60) return `${Math.floor(minutes / (24 * 60))} days`;
   if (minutes >= 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
   return `${minutes ? `${minutes} min ` : ""}${Math.floor(seconds % 60)} s`;
 });
@@ -41,6 +42,10 @@ export const dateTime = known((ms) => {
   if (ms === -1) return UNKNOWN;
   return Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : DATE_TIME.format(ms);
 });
+
+/** The value of a `datetime-local` field. @param {number} ms */
+export const localTime = (ms) =>
+  new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 
 /** @param {number} number @param {string} noun */
 export const count = (number, noun) => `${integer(number)} ${noun}${number === 1 ? "" : "s"}`;

@@ -4,20 +4,10 @@ import { el, redraw } from "./dom.js";
 
 /** @typedef {Record<string, import("./dom.js").Attribute>} Attributes */
 /** @typedef {Record<string, any>} State */
-/** @typedef {(label: string, state: State, name: string, options?: Attributes) => Element} Field */
+/** @typedef {(label: string, state: State, name: string, options?: Attributes) => Tag} Field */
 
 /** Browsers may read a download's URL some time after the click. */
 const DOWNLOAD_MS = 60_000;
-
-/** @param {State} state @param {string} name @param {"value" | "checked"} property */
-const bind = (state, name, property) => ({
-  name,
-  [property]: state[name] ?? "",
-  oninput: (/** @type {any} */ event) => {
-    state[name] = event.target[property];
-    redraw();
-  },
-});
 
 /** @param {string} tag @param {Content} [content] @returns {Field} */
 const field = (tag, content) => (label, state, name, { hint, ...attributes } = {}) => {
@@ -28,13 +18,18 @@ const field = (tag, content) => (label, state, name, { hint, ...attributes } = {
       id,
       autocomplete: "off",
       autocapitalize: "none",
-      spellcheck: "false",
+      spellcheck: false,
       "aria-describedby": Boolean(hint) && `${id}-hint`,
       ...attributes,
-      ...bind(state, name, "value"),
+      name,
+      value: state[name] ?? "",
+      oninput: (event) => {
+        state[name] = event.target.value;
+        redraw();
+      },
     }),
     Boolean(hint) && el("small.muted", String(hint), { id: `${id}-hint` }),
-  ], { "data-key": id });
+  ], { key: id });
 };
 
 export const textField = field("input");
@@ -51,9 +46,9 @@ export function selectField(label, state, name, choices) {
   return field("select", options)(label, state, name);
 }
 
-/** @param {string} label @param {State} state @param {string} name */
-export const checkbox = (label, state, name) =>
-  el("label", [el("input", null, { type: "checkbox", ...bind(state, name, "checked") }), label]);
+/** Its value is a local time. @type {Field} */
+export const timeField = (label, state, name, options) =>
+  textField(label, state, name, { type: "datetime-local", step: 1, ...options });
 
 /** @param {string} label @param {Content} content @param {() => unknown} submit */
 export const form = (label, content, submit) => el("form.stack", content, {

@@ -3,23 +3,28 @@
 import { get, post } from "./api.js";
 import { redraw } from "./dom.js";
 import { download } from "./forms.js";
+import { KEPT_MAX, Pages } from "./pages.js";
 import { viewSignal } from "./router.js";
 
 /** @import { Loaded, RequestError } from "./api.js" */
-/** @typedef {KafkaRecord & { exact_timestamp?: string, transaction?: string }} ExactRecord */
-/** @typedef {{ start: unknown, partition?: number, filter: object, follow: boolean }} ScanQuery */
+/** @import { Direction } from "./pages.js" */
+/**
+ * @typedef {object} ScanQuery
+ * @property {Start} start
+ * @property {Direction} direction From `start` to `stop`.
+ * @property {number | null} stop
+ * @property {number | null} partition
+ * @property {Filter} filter
+ * @property {boolean} isLive
+ */
 
-/** A search pauses when it has used any of these. The time does not limit following. */
-const BUDGET = { bytes: 2 ** 30, ms: 60_000, matches: 100 };
-export const KEPT_MAX = 1000;
-const SKIPPED_MAX = 100;
+/** A search pauses when it has used any of these. Only the bytes limit following. */
+const BUDGET = { bytes: 2 ** 30, ms: 60_000, matches: 50 };
+export const SKIPPED_MAX = 100;
 const DOWNLOAD_CHARS_MAX = 2 ** 28;
 const PAUSE_MS = 1000;
 /** Consecutive attempts without progress. Enough for a broker to restart. */
 const ATTEMPTS_MAX = 15;
-
-/** @param {string} topic @param {string} part */
-export const topicPath = (topic, part) => `topics/${encodeURIComponent(topic)}/${part}`;
 
 /** @param {KafkaRecord} record */
 export const parts = (record) => [record.key, record.value, ...record.headers.flat()];
@@ -28,32 +33,39 @@ export const parts = (record) => [record.key, record.value, ...record.headers.fl
 export const isTruncated = (record) =>
   record.headers_left_out > 0 || parts(record).some((part) => part?.left_out);
 
+/**
+ * A search pauses in any case before its first matches are dropped.
+ * @type {(found: number, slice: Slice) => boolean}
+ */
+const isPage = (found, { is_settled, unavailable }) =>
+  found >= (is_settled || unavailable.length ? BUDGET.matches : KEPT_MAX / 2);
+
 export class Scan {
   /** @type {"running" | "done" | "cancelled" | "full" | "spent" | "stalled"} */
   state = "running";
-  /** @type {KafkaRecord[]} The last matches, in the order found. */
-  records = [];
-  totals = { matches: 0, scanned: 0, bytes: 0, advanced: 0, undecoded: 0, skipped: 0 };
-  remaining = 0;
-  isThrottled = false;
-  /** @type {{ partition: number, offsets: { start: number, end: number }, reason: string }[]} */
-  skipped = [];
-  /** @type {[number, string][]} */
-  unavailable = [];
+  pages = new Pages();
+  totals = { matches: 0, scanned: 0, bytes: 0, advanced: 0, undecoded: 0 };
+  /** @type {Map<string, Skipped>} */
+  skipped = new Map();
   /** @type {[number, number] | null} */
   firstUndecoded = null;
+  /** @type {boolean | null} Whether any record had the field of the filter. */
+  hasField = null;
+  /** @type {Slice | undefined} */
+  last;
   /** @type {RequestError | undefined} */
   error;
-  /** @type {unknown[]} */
-  #cursor = [];
-  /** @type {unknown} */
-  #initialTopic;
+  /** Offsets left in the direction of the query. */
+  remaining = 0;
+  /** How often the user has asked for records. */
+  runs = 0;
   #controller = new AbortController();
 
   /** @param {string} topic @param {ScanQuery} query */
   constructor(topic, query) {
     this.topic = topic;
     this.query = query;
+    this.direction = query.direction;
     this.isSearch = Object.values(query.filter).some(Boolean);
   }
 
@@ -63,50 +75,72 @@ export class Scan {
   }
 
   /** Starts or continues, with a new budget. */
-  async run() {
+  async run(direction = this.direction) {
+    this.#controller.abort();
     this.#controller = new AbortController();
-    this.state = "running";
-    this.error = undefined;
+    Object.assign(this, { direction, state: "running", error: undefined, runs: this.runs + 1 });
     const signal = AbortSignal.any([this.#controller.signal, viewSignal()]);
-    const { totals, query } = this;
+    const { totals, topic } = this;
     const before = { ...totals, ms: Date.now() };
-    for (let idle = 0; !signal.aborted;) {
-      const body = { ...query, cursor: this.#cursor, topic: this.#initialTopic };
-      const request = () => post(topicPath(this.topic, "scan"), body, signal);
+    const isLive = this.query.isLive && direction === "newer";
+    const hasStop = this.query.stop !== null && direction === this.query.direction;
+    let follow = direction === "newer" && this.runs > 1 && !hasStop;
+    for (let idle = 0; !signal.aborted; follow = false) {
+      const body = this.#request(follow || isLive, hasStop);
+      const request = () => post("topics/{topic}/scan", body, { topic }, signal);
       const { data, error } = await retry(request, signal);
       if (signal.aborted) return;
       this.error = error;
       if (data) this.#add(data);
-      idle = data?.advanced || data?.is_done || this.isThrottled ? 0 : idle + 1;
-      if (error || (!query.follow && idle >= ATTEMPTS_MAX)) this.state = "stalled";
-      else if (!query.follow && data.is_done) this.state = "done";
+      idle = data?.advanced || data?.is_done || data?.throttle_ms ? 0 : idle + 1;
+      const found = totals.matches - before.matches;
+      if (!data || (!isLive && idle >= ATTEMPTS_MAX)) this.state = "stalled";
+      else if (!isLive && data.is_done) this.state = "done";
       else if (totals.bytes - before.bytes >= BUDGET.bytes) this.state = "spent";
-      else if (!query.follow && Date.now() - before.ms >= BUDGET.ms) this.state = "spent";
-      else if (!query.follow && totals.matches - before.matches >= BUDGET.matches) {
-        this.state = "full";
-      }
+      else if (!isLive && Date.now() - before.ms >= BUDGET.ms) this.state = "spent";
+      else if (!isLive && isPage(found, data)) this.state = "full";
+      if (["done", "full"].includes(this.state)) this.#turnBack();
       redraw();
-      if (this.state !== "running") return;
-      const pause = Math.max(data.throttle_ms, query.follow || idle ? PAUSE_MS : 0);
-      if (pause) await sleep(pause);
+      if (!data || this.state !== "running") return;
+      await sleep(Math.max(data.throttle_ms, data.is_done || idle ? PAUSE_MS : 0));
     }
   }
 
-  /** @param {any} slice */
+  /** A page in the other direction says nothing about how far the search has come. */
+  #turnBack() {
+    const { direction, isLive } = this.query;
+    if (this.direction === direction) return;
+    this.direction = direction;
+    this.state = isLive ? "cancelled" : this.pages.isDone[direction] ? "done" : "full";
+  }
+
+  /** @param {boolean} follow @param {boolean} hasStop @returns {Partial<ScanRequest>} */
+  #request(follow, hasStop) {
+    const { start, stop, partition, filter } = this.query;
+    return {
+      start, partition, filter, follow,
+      stop: hasStop ? stop : null,
+      backward: this.direction === "older",
+      cursor: this.pages.cursors[this.direction],
+      topic: this.last?.topic,
+      window: this.last?.window,
+    };
+  }
+
+  /** @param {Slice} slice */
   #add(slice) {
-    this.#cursor = slice.cursor;
-    this.#initialTopic = slice.topic;
-    this.records = [...this.records, ...slice.records].slice(-KEPT_MAX);
+    this.last = slice;
+    if (this.direction === this.query.direction) this.remaining = slice.remaining;
+    this.pages.add(this.direction, slice);
     this.totals.matches += slice.records.length;
     for (const name of /** @type {const} */ (["scanned", "bytes", "advanced", "undecoded"])) {
       this.totals[name] += slice[name];
     }
-    for (const { offsets } of slice.skipped) this.totals.skipped += offsets.end - offsets.start;
-    this.skipped = [...this.skipped, ...slice.skipped].slice(0, SKIPPED_MAX);
+    for (const it of slice.skipped.slice(0, SKIPPED_MAX - this.skipped.size)) {
+      this.skipped.set(`${it.partition} ${it.offsets.end}`, it);
+    }
     this.firstUndecoded ??= slice.first_undecoded;
-    this.remaining = slice.remaining;
-    this.unavailable = slice.unavailable;
-    this.isThrottled = slice.throttle_ms > 0;
+    if (!this.hasField) this.hasField = slice.has_field ?? this.hasField;
   }
 }
 
@@ -122,10 +156,9 @@ export async function downloadRecords(topic, records, signal) {
   let [size, truncated] = [0, 0];
   for (let record of records) {
     if (isTruncated(record) && size < DOWNLOAD_CHARS_MAX) {
-      /** @type {string} */
-      const path = topicPath(topic, `record?partition=${record.partition}&offset=${record.offset}`);
-      /** @type {Loaded<KafkaRecord>} */
-      const whole = await retry(() => get(path, signal), signal);
+      /** @type {import("./api.js").Parameters} */
+      const at = { topic, partition: record.partition, offset: record.offset };
+      const whole = await retry(() => get("topics/{topic}/record", at, signal), signal);
       if (signal.aborted) return 0;
       record = whole.data ?? record;
     }
@@ -141,10 +174,10 @@ export async function downloadRecords(topic, records, signal) {
 /**
  * Keys and values stay strings, so that no reader rounds their numbers.
  * @param {string} topic
- * @param {ExactRecord} record
+ * @param {KafkaRecord} record
  */
 export function jsonLine(topic, record) {
-  /** @param {string} name @param {Excerpt | null} part */
+  /** @param {string} name @param {Part | null} part */
   const fields = (name, part) => ({
     [name]: part?.text ?? null,
     [`${name}_encoding`]: part?.is_hex ? "hex" : undefined,
@@ -164,7 +197,7 @@ export function jsonLine(topic, record) {
   return `${json.slice(0, -1)},"timestamp_ms":${record.exact_timestamp ?? record.timestamp_ms}}\n`;
 }
 
-/** @param {() => Promise<Loaded<any>>} request @param {AbortSignal} signal */
+/** @template T @param {() => Promise<Loaded<T>>} request @param {AbortSignal} signal */
 async function retry(request, signal) {
   for (let attempt = 1; ; attempt += 1) {
     const loaded = await request();

@@ -96,7 +96,7 @@ export function signInView() {
       }),
       submitButton("Sign in", isBusy),
     ], signIn),
-  ], { "data-key": "sign-in" });
+  ], { key: "sign-in" });
 }
 
 export function sessionNotice() {
@@ -107,7 +107,9 @@ export function sessionNotice() {
 
 /** The browser opens and closes the popover, and returns the focus on Escape. */
 export const userMenu = () => session?.user && [
-  el("button.user", [icon("user"), text(session.user)], { popovertarget: "account" }),
+  el("button.user", [icon("user"), text(session.name ?? session.user)], {
+    popovertarget: "account",
+  }),
   el("div", el("div.card", [
     el("p", [el("small.muted", "Signed in as"), el("br"), text(session.user)]),
     button("Sign out", signOut, { "aria-disabled": isBusy }),

@@ -15,6 +15,21 @@ import { empty } from "./widgets.js";
  * @property {(row: T) => Content} [cell] By default, the formatted value.
  * @property {string} [style] A CSS class.
  */
+/**
+ * @template T
+ * @typedef {object} Options
+ * @property {(row: T, needle: string) => string} [filterBy] Returns the text to look in.
+ * @property {Content} [controls] Next to the filter.
+ * @property {string} [ifEmpty]
+ * @property {Expansion<T>} [expansion] Makes the rows one line each, on a single page.
+ */
+/**
+ * @template T
+ * @typedef {object} Expansion
+ * @property {(row: T) => string} key
+ * @property {(row: T) => void} toggle
+ * @property {(row: T) => Content} content Nothing, unless the row is open.
+ */
 /** @typedef {ReturnType<typeof readState>} State */
 
 const PAGE_ROWS = 50;
@@ -25,27 +40,29 @@ const COLLATOR = new Intl.Collator("en", { numeric: true });
  * @param {string} label A plural noun in lower case.
  * @param {T[]} rows
  * @param {Column<T>[]} columns
- * @param {{ filterBy?: (row: T) => string, controls?: Content, ifEmpty?: string }} [options]
+ * @param {Options<T>} [options]
  * @returns {Content}
  */
-export function table(label, rows, columns, { filterBy, controls, ifEmpty } = {}) {
+export function table(label, rows, columns, { filterBy, controls, ifEmpty, expansion } = {}) {
   const state = readState(label);
   const needle = state.filter.trim().toLowerCase();
-  const matches = rows.filter((row) => !needle || filterBy?.(row).toLowerCase().includes(needle));
+  const matches = rows.filter((row) =>
+    !needle || filterBy?.(row, needle).toLowerCase().includes(needle));
   const value = columns.find((column) => column.title === state.sort)?.value;
   if (value) matches.sort((a, b) => compare(value(a), value(b)) * (state.isDescending ? -1 : 1));
   state.page = Math.max(0, Math.min(state.page, Math.ceil(matches.length / PAGE_ROWS) - 1));
-  const page = matches.slice(state.page * PAGE_ROWS, (state.page + 1) * PAGE_ROWS);
-  const grid = el("table", [
+  const first = state.page * PAGE_ROWS;
+  const page = expansion ? matches : matches.slice(first, first + PAGE_ROWS);
+  const grid = el(expansion ? "table.lines" : "table", [
     el("thead", el("tr", columns.map((column) => header(column, state)))),
-    el("tbody", page.map((row) => tableRow(columns, row))),
+    el("tbody", expansion ? lines(columns, page, expansion) : tableRows(columns, page)),
   ], { "aria-label": label });
   return [
     filterBy && el("div.row.spread", [filterField(label, state), controls]),
     page.length
       ? el("div.scroll", grid, { role: "group", "aria-label": label, tabindex: 0 })
       : empty(needle ? `No ${label} match the filter.` : ifEmpty ?? `No ${label}.`),
-    matches.length > PAGE_ROWS && pager(matches.length, state),
+    matches.length > page.length && pager(matches.length, state),
   ];
 }
 
@@ -94,16 +111,32 @@ function header({ title, value, format }, state) {
 }
 
 /**
- * A row's first link identifies it, so the focus follows the row when a poll changes the order.
+ * The first column identifies a row if it can, so the focus follows the row when a poll changes the
+ * order.
  * @template T
  * @param {Column<T>[]} columns
- * @param {T} row
+ * @param {T[]} rows
  */
-function tableRow(columns, row) {
-  const element = el("tr", columns.map((it, index) => cell(it, row, !index)));
-  element.setAttribute("data-key", element.querySelector("a")?.hash ?? "");
-  return element;
+function tableRows(columns, rows) {
+  const keys = rows.map((row) => String(columns[0].value?.(row)));
+  const isUnique = new Set(keys).size === keys.length;
+  return rows.map((row, at) => el("tr", cells(columns, row), { key: isUnique && keys[at] }));
 }
+
+/** @template T @param {Column<T>[]} columns @param {T[]} rows @param {Expansion<T>} expansion */
+const lines = (columns, rows, { key, toggle, content }) => rows.flatMap((row) => {
+  const details = content(row);
+  // Selecting text ends with a click, too.
+  const onclick = (/** @type {PointerEvent} */ event) =>
+    (!event.detail || getSelection()?.isCollapsed) && toggle(row);
+  const line = el("tr.line-row", cells(columns, row), { key: key(row), onclick });
+  if (!details) return line;
+  const wide = el("td", details, { colspan: columns.length });
+  return [line, el("tr.details", wide, { key: `${key(row)} details` })];
+});
+
+/** @template T @param {Column<T>[]} columns @param {T} row */
+const cells = (columns, row) => columns.map((it, index) => cell(it, row, !index));
 
 /** @template T @param {Column<T>} column @param {T} row @param {boolean} isHeader */
 function cell(column, row, isHeader) {

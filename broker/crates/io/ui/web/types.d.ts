@@ -1,94 +1,20 @@
-// The server's responses (see src/summary.rs) and the types that the modules share in JSDoc.
+// The types that the modules share in JSDoc, besides the generated ones in responses.d.ts.
 
 /** `null` means unknown, and is never displayed as zero. */
 type Measure = number | null;
-type Section = "offsets" | "sizes" | "groups" | "moves" | "status" | "quorum";
 type Tone = "accent" | "teal" | "orange" | "good" | "warning" | "bad" | "neutral";
-type Content = Node | string | false | null | undefined | Content[];
+type Tag = import("preact").VNode<any>;
+type Content = Tag | string | false | null | undefined | Content[];
 
-interface Session { user: string | null; password: boolean; oidc: boolean; message?: string }
-
-interface Features {
-  actions: string[];
-  managed: { cluster: string; namespace: string } | null;
-  registry: boolean;
+interface Session {
+  user: string | null;
+  name?: string;
+  password: boolean;
+  oidc: boolean;
+  message?: string;
 }
 
-interface Health { partitions: number; offline: number; under_replicated: number; is_stale?: true }
-
-interface Cluster {
-  name: string;
-  controller: number | null;
-  brokers: Broker[];
-  topics: Topic[];
-  groups: Group[];
-  moves: Move[];
-  health: Health;
-  problems: string[];
-  is_truncated: boolean;
-  status: ClusterStatus | null;
-  gaps: Partial<Record<Section, string>>;
-}
-
-interface Broker {
-  id: number;
-  is_online: boolean;
-  address: string | null;
-  rack: string | null;
-  volume_used: Measure;
-  replicas: number;
-  leaders: number;
-  out_of_sync: number;
-  bytes: Measure;
-  record_rate: Measure;
-}
-
-interface Topic extends Health {
-  name: string;
-  is_internal: boolean;
-  replication_factor: Measure;
-  records: Measure;
-  bytes: Measure;
-  record_rate: Measure;
-  byte_rate: Measure;
-}
-
-interface Group {
-  name: string;
-  state: string;
-  members: Measure;
-  topics: [name: string, lag: Measure][];
-  lag: Measure;
-  commit_rate: Measure;
-}
-
-interface Placement {
-  index: number;
-  leader: number | null;
-  replicas: number[];
-  isr: number[];
-  adding: number[];
-  removing: number[];
-  bytes: Measure;
-}
-
-interface Partition extends Placement { start: Measure; end: Measure; record_rate: Measure }
-interface Move extends Placement { topic: string; bytes_copied: Measure }
-interface Offset { topic: string; index: number; committed: Measure; end: Measure; lag: Measure }
-interface Member { id: string; client: string; host: string; partitions: [string, number][] }
-interface SchemaVersion { version: number; id: number; format: string }
-
-interface SubjectList {
-  subjects: { name: string; latest: SchemaVersion | null }[];
-  left_out: number;
-}
-
-interface SubjectDetail extends SchemaVersion {
-  versions: number[];
-  compatibility: string | null;
-  text: string;
-  references: [name: string, subject: string, version: number][];
-}
+interface Routes { connect: { body: null; response: ConnectSummary } }
 
 /** The response of `/api/connect` (see cli/src/ui/connect.rs). */
 interface ConnectSummary {
@@ -125,24 +51,20 @@ interface Connector {
   config_errors: { field: string; message: string }[];
 }
 
-/** With a `schema_id` and no `error`, the text is decoded JSON. */
-interface Excerpt {
-  text: string;
-  is_hex: boolean;
-  left_out: number;
-  schema_id?: number | string;
-  format?: string;
-  error?: string;
-}
+interface Generation { generation: number; startedMs: number }
 
-interface KafkaRecord {
-  partition: number;
-  offset: number;
-  timestamp_ms: number;
-  key: Excerpt | null;
-  value: Excerpt | null;
-  headers: [Excerpt, Excerpt | null][];
-  headers_left_out: number;
+/** The displayed fields of a broker's report. */
+interface BackupStatus {
+  enabled: boolean;
+  lastComplete: Generation & { logBytes: number; hasCredentials: boolean } | null;
+  lastPartial: Generation & { staleCount: number; stalePartitions: string[] } | null;
+  lastVerified: { verifiedMs: number } | null;
+  running: Generation & { phase: string } | null;
+  waitingFor: string[];
+  unknownTopics: string[];
+  error: string | null;
+  verifyError: string | null;
+  sweepError: string | null;
 }
 
 /** The displayed fields of a KafkaCluster's status. Older operators omit most of them. */

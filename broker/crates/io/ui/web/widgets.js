@@ -117,6 +117,10 @@ export const gaps = (cluster, ...sections) => sections.map((section) => {
   return cause && notice("neutral", GAP_TITLES[section], cause);
 });
 
+/** @param {Cluster} cluster */
+export const scopeNote = ({ scope }) => !scope.is_unrestricted &&
+  el("p.muted", "Totals, health and load cover only the topics and groups that you can see.");
+
 /** @param {string} kind @param {string} name */
 export const notFound = (kind, name) => [
   heading(name),

@@ -7,7 +7,10 @@
 mod attempts;
 mod cookies;
 mod cross_site;
+mod groups;
+mod identity;
 mod oidc;
+mod pending;
 mod session;
 mod sign_outs;
 
@@ -25,12 +28,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use attempts::Attempts;
-use cookies::{Cookie, CookieKey};
-use oidc::{PendingSignIn, Provider};
+use cookies::{CHUNK_BYTES, Cookie, CookieKey};
+use identity::{Grant, User};
+use oidc::Provider;
+use pending::PendingSignIn;
 use session::{Ended, Proof, Session};
 use sign_outs::SignOuts;
 
-pub use oidc::OidcSignIn;
+pub use identity::OidcSignIn;
 
 /// The configuration of [`Sessions`]. No `Debug`: it holds the key.
 pub struct SessionConfig {
@@ -98,7 +103,7 @@ impl SessionLayer for Sessions {
                 ("POST", "/auth/logout") => self.sign_out(visitor, request).await,
                 ("GET", "/auth/oidc") => self.start_oidc(visitor, request).await.or_else(back),
                 ("GET", "/auth/callback") => self.finish_oidc(visitor, request).await.or_else(back),
-                ("GET" | "HEAD", path) => asset(path),
+                ("GET" | "HEAD", path) => asset(path, request),
                 _ => Err(not_found()),
             };
             reply.unwrap_or_else(ApiResponse::from)
@@ -163,9 +168,10 @@ impl Sessions {
     }
 
     fn principal(&self, visitor: &dyn Visitor, session: &Session) -> Result<Principal, Ended> {
-        if let Proof::Tokens { access, .. } = &session.proof {
-            let principal = self.provider.as_ref().and_then(|it| it.users.token_user(access).ok());
-            return principal.filter(|it| it.name() == session.user).ok_or(Ended::Token);
+        if !matches!(session.proof, Proof::Password(_)) {
+            let config = &self.provider.as_ref().ok_or(Ended::Token)?.config;
+            let principal = config.principal(&session.user, &session.proof, self.clock.wall_ms());
+            return principal.ok_or(Ended::Token);
         }
         let current = Proof::password(&self.key(), visitor.stored_credentials(&session.user));
         if current.as_ref() == Some(&session.proof) {
@@ -179,7 +185,9 @@ impl Sessions {
         self.sign_outs.check_current()?;
         match self.session(request) {
             Ok(session) => match self.principal(visitor, &session) {
-                Ok(_) => Ok(self.status(visitor, Some(&session.user), None)),
+                Ok(_) => {
+                    Ok(self.status(visitor, Some((&session.user, session.name.as_deref())), None))
+                }
                 Err(Ended::Token) => self.refresh(visitor, session).await,
                 Err(ended) => self.end(visitor, ended),
             },
@@ -198,13 +206,19 @@ impl Sessions {
         let Some(tokens) = provider.refresh(visitor, &session.proof, now_ms).await? else {
             return self.end(visitor, Ended::Token);
         };
-        let response = match provider.validate(visitor, &tokens) {
-            Ok(it) if it.name() == session.user => self.status(visitor, Some(it.name()), None),
-            // The old refresh token may be spent, so the new one is stored despite the error.
-            Err(error) if error.status().is_server_error() => error.into(),
+        let grant = Grant::Refresh(&session.proof);
+        let response = match provider.validate(visitor, &tokens, grant, self.clock.wall_ms()).await
+        {
+            Ok(User { principal, proof, name }) if principal.name() == session.user => {
+                (session.proof, session.name) = (proof, name.or(session.name));
+                self.status(visitor, Some((&session.user, session.name.as_deref())), None)
+            }
+            Err(error) if error.status().is_server_error() => {
+                session.proof = OidcSignIn::postpone(&session.proof, &tokens);
+                error.into()
+            }
             _ => return self.end(visitor, Ended::Token),
         };
-        session.proof = Proof::tokens(&tokens);
         key.store(response, Cookie::Session, &session, machine::random())
             .or_else(|_| self.end(visitor, Ended::Token))
     }
@@ -228,8 +242,9 @@ impl Sessions {
         let proof = Proof::password(&self.key(), visitor.stored_credentials(&username));
         let principal = visitor.verify_password(&username, &password).await?;
         self.attempts.lock().unpoisoned().succeed(client);
-        let response = self.status(visitor, Some(&username), None);
-        self.begin(visitor, principal, proof.ok_or(Ended::PasswordChanged)?, response)
+        let response = self.status(visitor, Some((&username, None)), None);
+        let proof = proof.ok_or(Ended::PasswordChanged)?;
+        self.begin(visitor, User { principal, proof, name: None }, response)
     }
 
     /// Always signs the browser out, because its user may walk away.
@@ -253,11 +268,17 @@ impl Sessions {
             let principal = principal.unwrap_or_else(|_| Principal::user(&session.user));
             visitor.audit(principal, "SignOut", &session.id);
         }
+        // The refresh token can outlast its session.
+        let stored: Option<Session> = self.key().open(Cookie::Session, request);
+        if let Some((provider, session)) = self.provider.as_ref().zip(stored) {
+            provider.revoke(&session.proof).await;
+        }
         Ok(response)
     }
 
     async fn start_oidc(&self, visitor: &dyn Visitor, request: &ApiRequest) -> Reply {
-        let pending = PendingSignIn::new(request.parameters()?.get("next"), self.clock.wall_ms());
+        let (query, current) = (request.parameters()?, self.key().open(Cookie::Pending, request));
+        let pending = PendingSignIn::new(query.get("next"), current, self.clock.wall_ms());
         let provider = self.provider()?;
         let reauthenticate = self.key().open(Cookie::Reauthenticate, request).unwrap_or(false);
         let url = provider.authorize(visitor, &pending, reauthenticate).await?;
@@ -267,16 +288,30 @@ impl Sessions {
     async fn finish_oidc(&self, visitor: &dyn Visitor, request: &ApiRequest) -> Reply {
         let (provider, query) = (self.provider()?, request.parameters()?);
         let pending: Option<PendingSignIn> = self.key().open(Cookie::Pending, request);
-        let Some(pending) = pending.filter(|it| it.matches(&query, self.clock.wall_ms())) else {
+        let state = query.get("state").unwrap_or_default();
+        let Some((pending, others)) = pending.and_then(|it| it.take(state, self.clock.wall_ms()))
+        else {
             visitor.audit_failure("the OIDC callback matches no pending sign-in");
             let message = "The sign-in expired or was started elsewhere. Sign in again.";
             return Err(ApiError::new(401, message));
         };
         let tokens = provider.exchange(visitor, &pending, &query).await?;
-        let principal = provider.validate(visitor, &tokens)?;
-        let response = self.key().clear(redirect(&pending.location)?, Cookie::Pending);
-        let response = self.key().clear(response, Cookie::Reauthenticate);
-        self.begin(visitor, principal, Proof::tokens(&tokens), response)
+        let grant = Grant::SignIn { nonce: &pending.state };
+        let user = provider.validate(visitor, &tokens, grant, self.clock.wall_ms()).await?;
+        if tokens.refresh.is_none() {
+            tracing::warn!(
+                "the identity provider issued no refresh token, so this console session ends with \
+                 its first token; most providers need the scope offline_access"
+            );
+        }
+        let response = self.key().clear(redirect(&pending.location)?, Cookie::Reauthenticate);
+        // A large session leaves them no room in a request header.
+        let has_room = json!(user.proof).to_string().len() <= CHUNK_BYTES;
+        let response = match others.filter(|_| has_room) {
+            Some(others) => self.store(response, Cookie::Pending, &others)?,
+            None => self.key().clear(response, Cookie::Pending),
+        };
+        self.begin(visitor, user, response)
     }
 
     fn provider(&self) -> Result<&Provider, ApiError> {
@@ -284,13 +319,8 @@ impl Sessions {
         self.provider.as_ref().ok_or_else(disabled)
     }
 
-    fn begin(
-        &self,
-        visitor: &dyn Visitor,
-        principal: Principal,
-        proof: Proof,
-        response: ApiResponse,
-    ) -> Reply {
+    fn begin(&self, visitor: &dyn Visitor, user: User, response: ApiResponse) -> Reply {
+        let User { principal, proof, name } = user;
         let issued_ms = self.clock.wall_ms();
         let session = Session {
             id: format!("{:032x}", machine::random::<u128>()),
@@ -298,6 +328,7 @@ impl Sessions {
             issued_ms,
             expires_ms: issued_ms.saturating_add(self.timeout_ms),
             proof,
+            name,
         };
         let response = self.store(response, Cookie::Session, &session)?;
         visitor.audit(principal, "SignIn", &session.id);
@@ -310,14 +341,18 @@ impl Sessions {
         self.store(self.key().clear(response, Cookie::Session), Cookie::Notice, &ended.message())
     }
 
+    /// `user` has the principal and the name for display.
     fn status(
         &self,
         visitor: &dyn Visitor,
-        user: Option<&str>,
+        user: Option<(&str, Option<&str>)>,
         message: Option<&str>,
     ) -> ApiResponse {
         let (password, oidc) = (visitor.accepts_passwords(), self.provider.is_some());
-        let mut status = json!({ "user": user, "password": password, "oidc": oidc });
+        let mut status = json!({ "user": user.map(|it| it.0), "password": password, "oidc": oidc });
+        if let Some((_, Some(name))) = user {
+            status["name"] = name.into();
+        }
         if let Some(message) = message {
             status["message"] = message.into();
         }
@@ -335,8 +370,9 @@ impl fmt::Debug for Sessions {
     }
 }
 
-fn asset(path: &str) -> Reply {
-    let (head, body) = barnabas_ui::asset(path).ok_or_else(not_found)?.into_parts();
+fn asset(path: &str, request: &ApiRequest) -> Reply {
+    let (head, body) =
+        barnabas_ui::asset(path, &request.headers).ok_or_else(not_found)?.into_parts();
     Ok(ApiResponse { status: head.status, headers: head.headers, body })
 }
 

@@ -216,7 +216,7 @@ impl HttpConnection {
                 reply.headers.append(WWW_AUTHENTICATE, challenge);
             }
         }
-        reply.headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        reply.headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         reply.headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         let mut response = Response::new(reply.body.into());
         *response.status_mut() = reply.status;

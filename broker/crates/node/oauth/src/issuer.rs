@@ -84,7 +84,7 @@ pub(crate) enum BadRedirect {
 /// A request to an issuer. No `Debug`: it holds secrets.
 #[derive(Clone, Copy)]
 pub(crate) enum IssuerRequest<'a> {
-    /// GET, with a bearer token for the configured origin.
+    /// GET, with a bearer token for the origin of the endpoint.
     Document { token: Option<&'a str> },
     /// POST of a form, with the client's credentials.
     Form { authorization: &'a str, form: &'a str },
@@ -149,7 +149,7 @@ impl IssuerClient {
             let stream = self.connect(&url).await?;
             let response = match request {
                 IssuerRequest::Document { token } => {
-                    let token = token.filter(|_| url.has_origin_of(&self.url));
+                    let token = token.filter(|_| url.has_origin_of(endpoint));
                     get(stream, &url, token, max_bytes).await
                 }
                 IssuerRequest::Form { authorization, form } => {

@@ -171,7 +171,7 @@ impl TokenRenewer {
         let request = IssuerRequest::Form { authorization: authorization.reveal(), form: &form };
         let response = self.host.request(request, RESPONSE_BYTES_MAX).await;
         let response = response.map_err(|error| match error {
-            IssuerError::Get(GetError::Status(status)) if status.is_client_error() => {
+            IssuerError::Get(GetError::Rejected(status, _)) => {
                 IssuerError::Rejected(GetError::Status(status))
             }
             error => error,

@@ -60,5 +60,21 @@ pub use topic_config::{
 pub use validator::Validator;
 pub use value::{ConfigType, Value, repeated_items};
 
+/// The parameters of an OIDC authorization request that the console sets itself or cannot honor.
+pub const OIDC_RESERVED_PARAMETERS: [&str; 12] = [
+    "client_id",
+    "code_challenge",
+    "code_challenge_method",
+    "max_age",
+    "nonce",
+    "redirect_uri",
+    "request",
+    "request_uri",
+    "response_mode",
+    "response_type",
+    "scope",
+    "state",
+];
+
 /// Longest value of a dynamic config, in bytes (Kafka: `ConfigurationControlManager`).
 pub const MAX_VALUE_LEN: usize = 32_767;

@@ -1,6 +1,7 @@
 //! Describes groups of all types, and reads and sets their offsets, without joining them.
 
 mod ages;
+mod description;
 mod find;
 mod lag;
 mod members;
@@ -9,6 +10,7 @@ mod progress;
 mod share;
 mod streams;
 
+pub use description::{GroupProgress, PartitionProgress};
 pub use lag::is_consuming;
 pub use members::{GroupDescription, MemberDescription};
 pub use progress::{GroupLag, PartitionLag, TopicEnds};

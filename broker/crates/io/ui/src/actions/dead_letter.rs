@@ -7,13 +7,12 @@ use std::str::FromStr;
 use barnabas_records::HEADER_LEN;
 use barnabas_records::crc::crc32c;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
-use super::record::{append, batch, choose_partition};
+use super::record::{Written, append, choose_partition};
 use crate::backend::{Action, Backend};
-use crate::excerpt::Excerpt;
 use crate::records::{RawRecord, read_raw};
 use crate::source::SourceError;
+use crate::view::{Part, RecordView};
 
 /// Prefixes of the headers that describe a failure. They would distort the handling of the next.
 const FAILURE_HEADERS: [&str; 9] = [
@@ -27,10 +26,10 @@ const FAILURE_HEADERS: [&str; 9] = [
     "retry_topic-",
     "springDeserializerException",
 ];
-const PREVIEW_BYTES: usize = 1_000;
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "RecordLocation"))]
 struct Location {
     topic: String,
     partition: i32,
@@ -39,6 +38,7 @@ struct Location {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "ResendRequest"))]
 pub(crate) struct Preview {
     letter: Location,
     topic: Option<String>,
@@ -47,12 +47,24 @@ pub(crate) struct Preview {
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "ResendPlan"))]
 pub(crate) struct Plan {
     letter: Location,
     topic: String,
     partition: i32,
     /// Detects that the record is no longer the previewed one.
     checksum: u32,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct ResendPreview {
+    plan: Plan,
+    key: Option<Part>,
+    value: Option<Part>,
+    headers: usize,
+    /// Where the bytes come from.
+    note: String,
 }
 
 /// Where the failed record was consumed from.
@@ -65,7 +77,7 @@ struct Origin {
 pub(crate) async fn preview_resend(
     backend: &Backend,
     request: Preview,
-) -> Result<Value, SourceError> {
+) -> Result<ResendPreview, SourceError> {
     let Preview { letter, topic, partition } = request;
     let (record, origin, note) = load(backend, &letter).await?;
     let topic = topic.or_else(|| origin.topic.clone()).ok_or_else(|| {
@@ -74,14 +86,12 @@ pub(crate) async fn preview_resend(
     let is_origin = origin.topic.as_ref() == Some(&topic);
     let partition = partition.or(origin.partition.filter(|_| is_origin));
     let partition = choose_partition(backend, &topic, partition, record.key.as_deref()).await?;
+    let RecordView { key, value, .. } = Box::pin(record.preview(backend, &topic)).await?;
     let plan = Plan { letter, topic, partition, checksum: checksum(&record) };
-    let [key, value] =
-        [record.key, record.value].map(|part| part.map(|it| Excerpt::new(&it, PREVIEW_BYTES)));
-    let headers = record.headers.len();
-    Ok(json!({"plan": plan, "key": key, "value": value, "headers": headers, "note": note}))
+    Ok(ResendPreview { plan, key, value, headers: record.headers.len(), note })
 }
 
-pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Value, SourceError> {
+pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Written, SourceError> {
     let partition = choose_partition(backend, &plan.topic, Some(plan.partition), None).await?;
     let (record, ..) = load(backend, &plan.letter).await?;
     if checksum(&record) != plan.checksum {
@@ -189,7 +199,7 @@ fn without_failure_headers(mut record: RawRecord) -> RawRecord {
 }
 
 fn checksum(record: &RawRecord) -> u32 {
-    crc32c(&batch(record)[HEADER_LEN..])
+    crc32c(&record.batch()[HEADER_LEN..])
 }
 
 #[cfg(test)]

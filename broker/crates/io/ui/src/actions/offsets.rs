@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Isolation, Partition};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::attempt::{Attempt, may_be_applied, rejection, unknown_outcome};
 use crate::backend::{Action, Backend};
@@ -23,6 +22,7 @@ type Offsets = BTreeMap<Partition, i64>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "ResetRequest"))]
 pub(crate) struct Preview {
     group: String,
     /// By default, all topics with committed offsets.
@@ -35,6 +35,7 @@ pub(crate) struct Preview {
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "ResetPlan"))]
 pub(crate) struct Plan {
     group: String,
     changes: Vec<Change>,
@@ -42,6 +43,7 @@ pub(crate) struct Plan {
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 struct Change {
     topic: String,
     partition: i32,
@@ -49,10 +51,24 @@ struct Change {
     after: i64,
 }
 
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct ResetPreview {
+    plan: Plan,
+    /// The offsets that were moved into their logs.
+    notes: Vec<String>,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct ResetOutcome {
+    partitions: usize,
+}
+
 pub(crate) async fn preview_reset(
     backend: &Backend,
     request: Preview,
-) -> Result<Value, SourceError> {
+) -> Result<ResetPreview, SourceError> {
     if request.to.is_some() == request.shift.is_some() {
         return Err(invalid("Specify either a position or a shift."));
     }
@@ -68,12 +84,12 @@ pub(crate) async fn preview_reset(
     };
     check_count(after.len())?;
     let notes = checked(timed(clamp(&backend.client, &mut after)).await)?;
-    Ok(json!({"plan": Plan::new(request.group, &before, after), "notes": notes}))
+    Ok(ResetPreview { plan: Plan::new(request.group, &before, after), notes })
 }
 
 /// Kafka has no conditional commit, so a concurrent reset can still follow the checks. The
 /// coordinator does reject the commit if a member has joined since.
-pub(crate) async fn reset(backend: &Backend, plan: Plan) -> Result<Value, SourceError> {
+pub(crate) async fn reset(backend: &Backend, plan: Plan) -> Result<ResetOutcome, SourceError> {
     check_count(plan.changes.len())?;
     let (client, group) = (&(backend.connect)(None), &plan.group);
     let mut after: Offsets = plan.changes.iter().map(|it| (it.key(), it.after)).collect();
@@ -91,7 +107,7 @@ pub(crate) async fn reset(backend: &Backend, plan: Plan) -> Result<Value, Source
     let attempt = Attempt::start(&*backend.host, Action::ResetOffsets, &target);
     let Err(error) = Box::pin(client.commit(&coordinator, group, &after)).await else {
         attempt.complete(target);
-        return Ok(json!({"partitions": after.len()}));
+        return Ok(ResetOutcome { partitions: after.len() });
     };
     if may_be_applied(&error) {
         return Err(unknown_outcome(&error));
@@ -213,6 +229,8 @@ fn invalid(message: &str) -> SourceError {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn offsets(values: &[i64]) -> Offsets {

@@ -1,21 +1,19 @@
 //! Produces one record.
 
 use barnabas_client::cluster::Partitioner;
-use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::machine;
 use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use barnabas_schema::{Format, Json, Schema};
 use barnabas_wire::ErrorCode;
-use bytes::Bytes;
 use futures::channel::oneshot;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 
 use super::attempt::{Attempt, rejection};
 use crate::backend::{Action, Backend};
 use crate::query::timed;
 use crate::records::RawRecord;
 use crate::source::SourceError;
+use crate::view::RecordView;
 
 const PERMISSION: &str = "Write on the topic";
 const HEADERS_MAX: usize = 1_000;
@@ -24,6 +22,7 @@ const JSON_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Produce {
     topic: String,
     partition: Option<i32>,
@@ -38,6 +37,7 @@ pub(crate) struct Produce {
 /// A key or value.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "PartInput"))]
 struct Input {
     text: String,
     /// If set, `text` is JSON to encode with the latest schema of this subject.
@@ -46,7 +46,55 @@ struct Input {
     message: Option<String>,
 }
 
-pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value, SourceError> {
+/// Where a record was written.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct Written {
+    topic: String,
+    partition: i32,
+    offset: i64,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct ProducePreview {
+    partition: i32,
+    /// As consumers will decode it.
+    record: RecordView,
+    /// The topic's subjects that the record ignores, so that its consumers may fail.
+    ignored_subjects: Vec<String>,
+}
+
+pub(crate) async fn preview_produce(
+    backend: &Backend,
+    request: Produce,
+) -> Result<ProducePreview, SourceError> {
+    let parts = [("key", &request.key), ("value", &request.value)];
+    let plain = parts.iter().filter(|it| it.1.as_ref().is_some_and(|it| it.subject.is_none()));
+    let subjects = Vec::from_iter(plain.map(|(part, _)| format!("{}-{part}", request.topic)));
+    let (topic, partition, record) = prepare(backend, request).await?;
+    let mut ignored_subjects = Vec::new();
+    for subject in subjects {
+        if let Some(schemas) = &backend.schemas
+            && Box::pin(schemas.subject(&subject, None)).await.is_ok()
+        {
+            ignored_subjects.push(subject);
+        }
+    }
+    let record = Box::pin(record.preview(backend, &topic)).await?;
+    Ok(ProducePreview { partition, record, ignored_subjects })
+}
+
+pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Written, SourceError> {
+    let (topic, partition, record) = prepare(backend, request).await?;
+    append(backend, Action::Produce, topic.as_str(), partition, record, "").await
+}
+
+/// Returns the topic, the partition and the encoded record.
+async fn prepare(
+    backend: &Backend,
+    request: Produce,
+) -> Result<(String, i32, RawRecord), SourceError> {
     let Produce { topic, partition, key, value, mut headers } = request;
     if headers.len() > HEADERS_MAX {
         return Err(SourceError::Invalid(format!("Use at most {HEADERS_MAX} headers.")));
@@ -62,8 +110,7 @@ pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value
     let partition = choose_partition(backend, &topic, partition, key.as_deref()).await?;
     let headers = headers.into_iter().map(|it| (it.0.into_bytes(), it.1.map(String::into_bytes)));
     let timestamp_ms = backend.host.wall_ms();
-    let record = RawRecord { timestamp_ms, key, value, headers: headers.collect() };
-    append(backend, Action::Produce, topic.as_str(), partition, record, "").await
+    Ok((topic, partition, RawRecord { timestamp_ms, key, value, headers: headers.collect() }))
 }
 
 /// Checks the requested partition, or chooses one as the Java producer does. The topic must exist.
@@ -94,8 +141,8 @@ pub(super) async fn append(
     partition: i32,
     record: RawRecord,
     note: &str,
-) -> Result<Value, SourceError> {
-    let (batch, has_key) = (batch(&record), record.key.is_some());
+) -> Result<Written, SourceError> {
+    let (batch, has_key) = (record.batch(), record.key.is_some());
     drop(record);
     let client = (backend.connect)(None);
     let attempt = Attempt::start(&*backend.host, action, &format!("{topic}-{partition}{note}"));
@@ -106,7 +153,7 @@ pub(super) async fn append(
         }
     };
     attempt.complete(format!("{topic}-{partition}@{offset}{note}"));
-    Ok(json!({"topic": topic, "partition": partition, "offset": offset}))
+    Ok(Written { topic: topic.to_owned(), partition, offset })
 }
 
 /// Adds the likely cause to the rejections whose message omits it.
@@ -117,14 +164,6 @@ fn with_hint(error: SourceError, code: Option<ErrorCode>, has_key: bool) -> Sour
         _ => return error,
     };
     SourceError::Invalid(format!("{}. {hint}", error.into_message().trim_end_matches('.')))
-}
-
-pub(super) fn batch(record: &RawRecord) -> Bytes {
-    let RawRecord { timestamp_ms, key, value, headers } = record;
-    let headers: Vec<_> = headers.iter().map(|it| (it.0.as_slice(), it.1.as_deref())).collect();
-    let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append_with_headers(*timestamp_ms, key.as_deref(), value.as_deref(), &headers);
-    builder.build().to_bytes()
 }
 
 async fn serialize(
@@ -162,6 +201,8 @@ fn encode(schema: &Schema, text: &[u8], message: Option<&str>) -> Result<Vec<u8>
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_client::cluster::{ClientError, creatable_topic};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 
 use super::attempt::{Attempt, rejection};
 use crate::backend::{Action, Backend, Managed};
@@ -21,6 +20,7 @@ const REPLICAS_MAX: i32 = 1_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct NewTopic {
     name: String,
     partitions: Option<i32>,
@@ -29,7 +29,24 @@ pub(crate) struct NewTopic {
     configs: BTreeMap<String, String>,
 }
 
-pub(crate) async fn create_topic(backend: &Backend, topic: NewTopic) -> Result<Value, SourceError> {
+#[derive(Serialize)]
+#[serde(untagged)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) enum TopicOutcome {
+    Created {
+        topic: String,
+    },
+    /// With the reason why the cluster has not validated it.
+    Manifest {
+        yaml: String,
+        unvalidated: Option<String>,
+    },
+}
+
+pub(crate) async fn create_topic(
+    backend: &Backend,
+    topic: NewTopic,
+) -> Result<TopicOutcome, SourceError> {
     topic.check().map_err(SourceError::Invalid)?;
     if let Some(managed) = &backend.managed {
         // Users who commit resources often lack the Create ACL, which validation requires.
@@ -38,7 +55,7 @@ pub(crate) async fn create_topic(backend: &Backend, topic: NewTopic) -> Result<V
             Err(error @ SourceError::Invalid(_)) => return Err(error),
             result => result.err().map(SourceError::into_message),
         };
-        return Ok(json!({"yaml": topic.manifest(managed), "unvalidated": unvalidated}));
+        return Ok(TopicOutcome::Manifest { yaml: topic.manifest(managed), unvalidated });
     }
     let attempt = Attempt::start(&*backend.host, Action::CreateTopic, &topic.name);
     if let Err(error) = Box::pin(topic.send(backend, false)).await {
@@ -47,7 +64,7 @@ pub(crate) async fn create_topic(backend: &Backend, topic: NewTopic) -> Result<V
     attempt.complete(topic.name.clone());
     // Creation has succeeded even if this wait times out.
     let _ = timed(backend.client.await_topics(std::slice::from_ref(&topic.name))).await;
-    Ok(json!({"topic": topic.name}))
+    Ok(TopicOutcome::Created { topic: topic.name })
 }
 
 impl NewTopic {
@@ -110,6 +127,8 @@ fn quoted(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     fn topic(request: Value) -> NewTopic {

@@ -138,17 +138,6 @@ async fn offline_partition_does_not_hide_lag_of_others() {
     assert_eq!((&group["lag"], &group["topics"]), (&json!(5), &json!([["t", 5]])));
 }
 
-#[test]
-fn lists_assigned_partition_without_commit() {
-    let mut snapshot = cluster(0, 10);
-    let unread = Partition { end: Some(4200), ..Partition::default() };
-    snapshot.topics.get_mut("t").unwrap().partitions.push((1, unread));
-    assert_eq!(summary::offsets(&snapshot, "g").unwrap().len(), 1, "no member reads the topic");
-    snapshot.groups.get_mut("g").unwrap().subscribed.push("t".into());
-    let row = json!({"topic": "t", "index": 1, "committed": null, "end": 4200, "lag": null});
-    assert_eq!(json!(summary::offsets(&snapshot, "g").unwrap())[1], row);
-}
-
 #[tokio::test(start_paused = true)]
 async fn failed_probe_marks_health_as_stale() {
     let frozen = Snapshot { problems: vec!["no active controller".into()], ..cluster(0, 10) };

@@ -17,7 +17,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use super::*;
 use crate::limits::ScanLimits;
-use crate::records::{newest, read_raw};
+use crate::records::read_raw;
+use crate::scan::newest;
 use crate::schemas::Schemas;
 
 /// The producer whose transaction is aborted.
@@ -143,9 +144,13 @@ impl Broker {
     }
 
     fn append(&self, partition: usize, options: BatchOptions, value: &[u8]) {
+        self.append_at(0, partition, options, value);
+    }
+
+    fn append_at(&self, timestamp: i64, partition: usize, options: BatchOptions, value: &[u8]) {
         let offset = options.base_offset;
         let mut batch = BatchBuilder::new(options);
-        batch.append(0, None, Some(value));
+        batch.append(timestamp, None, Some(value));
         let mut topic = self.topic();
         if topic.logs.len() == partition {
             topic.logs.push(BTreeMap::new());
@@ -263,6 +268,87 @@ async fn follows_added_partitions_but_not_replaced_logs() {
     assert_eq!(scan(&backend, &request).await.unwrap_err().into_message(), TRUNCATED);
     broker.topic().id = 1;
     assert!(scan(&backend, &request).await.unwrap_err().into_message().contains("recreated"));
+}
+
+/// Returns the timestamp, partition and offset of every match, in the order of the slices.
+async fn scan_all(backend: &Backend, mut request: Value) -> Vec<[i64; 3]> {
+    let mut found = Vec::new();
+    loop {
+        let slice = scan(backend, &request).await.unwrap();
+        let position = |it: &Value| {
+            ["timestamp_ms", "partition", "offset"].map(|name| it[name].as_i64().unwrap())
+        };
+        found.extend(slice["records"].as_array().unwrap().iter().map(position));
+        if slice["is_done"] == true {
+            return found;
+        }
+        for name in ["cursor", "topic", "window"] {
+            request[name] = slice[name].clone();
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn pages_through_every_match_once_in_both_directions() {
+    let orders: [fn(i64) -> i64; 3] = [|it| it, |it| it * 7_919 % 1_009, |it| 1_000 - it];
+    for (index, time) in orders.into_iter().enumerate() {
+        let (broker, backend) = start();
+        broker.append(1, at(0), b"a");
+        broker.append(2, at(0), b"a");
+        let mut expected = Vec::new();
+        for number in 1..400 {
+            // One partition is quiet, and one has large records.
+            let partition = if number % 50 == 0 { 2 } else { number % 2 };
+            let value =
+                ["a", "b"][usize::from(number % 3 > 0)].repeat(1 + 9_000 * partition % 18_000);
+            let number = number as i64;
+            broker.append_at(time(number), partition, at(number), value.as_bytes());
+            expected.extend(value.contains('b').then(|| [time(number), partition as i64, number]));
+        }
+        expected.sort_unstable();
+        for (start, backward) in [("earliest", false), ("latest", true)] {
+            let request = json!({"start": start, "backward": backward, "filter": {"text": "b"}});
+            let mut found = scan_all(&backend, request).await;
+            if index > 0 {
+                found.sort_unstable();
+            } else if backward {
+                found.reverse();
+            }
+            assert_eq!(found, expected, "{index} {start}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_later_record_does_not_stop_a_scan() {
+    let (broker, backend) = start();
+    let time = |offset| if offset == 2 { 9_000 } else { offset };
+    (1..3_000).for_each(|offset| broker.append_at(time(offset), 0, at(offset), b"b"));
+    let request = json!({"stop": 5, "filter": {"text": "b"}});
+    let slice = scan(&backend, &request).await.unwrap();
+    assert_eq!(column(&slice["records"], "offset"), json!([1, 3, 4, 5]));
+    assert!(slice["is_done"] == true && slice["scanned"].as_i64() < Some(3_000));
+    let newest = scan(&backend, &json!({"start": "latest", "backward": true})).await.unwrap();
+    assert_eq!(newest["scanned"], 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn backward_scan_loses_nothing_when_a_quota_interrupts_its_window() {
+    let (broker, backend) = start();
+    (1..30).for_each(|offset| broker.append(0, at(offset), b"a"));
+    broker.topic().throttle_ms = 900;
+    let found = scan_all(&backend, json!({"start": "latest", "backward": true})).await;
+    assert_eq!(Vec::from_iter(found.iter().map(|it| it[2])), Vec::from_iter((0..30).rev()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejects_unknown_syntax_unless_it_matches_literally() {
+    let (broker, backend) = start();
+    broker.append(0, at(1), br#"{"dir": "~/x"}"#);
+    let search = async |field: &str| scan(&backend, &json!({"filter": {"field": field}})).await;
+    assert!(matches!(search("dir=~x").await, Err(SourceError::Invalid(_))));
+    assert_eq!(column(&search("dir=~/x").await.unwrap()["records"], "offset"), json!([1]));
+    assert_eq!(search("dri=x").await.unwrap()["has_field"], false);
 }
 
 /// Scans, and asserts that the slot is free while the scan waits.

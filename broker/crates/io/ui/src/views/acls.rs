@@ -10,7 +10,11 @@ use super::listing::Listing;
 use crate::query::timed;
 use crate::source::SourceError;
 
+/// The pattern type of a filter that finds the ACLs which apply to a resource.
+const MATCH: i8 = 2;
+
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Acl"))]
 pub(crate) struct AclRow {
     principal: String,
     host: String,
@@ -21,8 +25,18 @@ pub(crate) struct AclRow {
     is_prefix: bool,
 }
 
-pub(crate) async fn list(client: &Client) -> Result<Listing<AclRow>, SourceError> {
-    match timed(client.describe_acls(ANY_ACL)).await {
+/// Returns all ACLs, or those that apply to a topic by its name, a prefix or the wildcard.
+pub(crate) async fn list(
+    client: &Client,
+    topic: Option<&str>,
+) -> Result<Listing<AclRow>, SourceError> {
+    let mut filter = ANY_ACL;
+    if let Some(topic) = topic {
+        filter.resource_type_filter = ResourceType::Topic.code().cast_signed();
+        filter.resource_name_filter = Some(topic.to_owned());
+        filter.pattern_type_filter = MATCH;
+    }
+    match timed(client.describe_acls(filter)).await {
         Ok(resources) => {
             let rows = resources.iter().flat_map(|on| on.acls.iter().map(move |acl| row(on, acl)));
             Ok(Listing::new(rows))

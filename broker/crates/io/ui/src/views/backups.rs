@@ -4,14 +4,26 @@ use barnabas_client::PeerAddress;
 use barnabas_client::cluster::link_wire::{backup_request, parse_reply};
 use barnabas_client::cluster::{Client, ClientError};
 use futures::future::join_all;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
 use super::listing::{DESCRIBE_CONFIGS, Listing};
 use crate::query::{code_text, explain, timed};
 use crate::source::SourceError;
 
+#[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct BrokerBackups {
+    broker: i32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(type = "BackupStatus | null"))]
+    status: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+}
+
 /// Returns a row per live broker, in ID order. Fails only if all brokers fail.
-pub(crate) async fn list(client: &Client) -> Result<Listing<Value>, SourceError> {
+pub(crate) async fn list(client: &Client) -> Result<Listing<BrokerBackups>, SourceError> {
     let metadata = timed(client.metadata(Some(&[]))).await;
     let brokers = metadata.map_err(|error| explain(&error, DESCRIBE_CONFIGS))?.brokers;
     let queries: Vec<_> = brokers.values().map(|broker| timed(status(client, broker))).collect();
@@ -20,11 +32,13 @@ pub(crate) async fn list(client: &Client) -> Result<Listing<Value>, SourceError>
         let error = results.into_iter().find_map(Result::err).unwrap_or(ClientError::NoBrokers);
         return Listing::failed(&error, DESCRIBE_CONFIGS);
     }
-    Ok(Listing::new(brokers.keys().zip(results).map(|(id, result)| match result {
-        Ok(status) => json!({"broker": id, "status": status}),
-        // The message of `parse_reply` would name cluster links.
-        Err(ClientError::Rejected(it)) => json!({"broker": id, "error": code_text(it.code)}),
-        Err(error) => json!({"broker": id, "error": error.to_string()}),
+    Ok(Listing::new(brokers.keys().zip(results).map(|(&broker, result)| {
+        let error = result.as_ref().err().map(|error| match error {
+            // The message of `parse_reply` would name cluster links.
+            ClientError::Rejected(it) => code_text(it.code),
+            error => error.to_string(),
+        });
+        BrokerBackups { broker, status: result.ok(), error }
     })))
 }
 

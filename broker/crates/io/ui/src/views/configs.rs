@@ -10,6 +10,7 @@ use crate::query::{explain, timed};
 use crate::source::SourceError;
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "EffectiveConfig"))]
 pub(crate) struct Config {
     name: String,
     /// `None` if the value is sensitive or unset.

@@ -11,6 +11,7 @@ use crate::summary::ROWS_MAX;
 pub(super) const DESCRIBE_CONFIGS: &str = "DescribeConfigs on the cluster";
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Listing<T> {
     rows: Vec<T>,
     left_out: usize,

@@ -14,6 +14,7 @@ use crate::source::SourceError;
 const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Tenant"))]
 pub(crate) struct TenantRow {
     name: String,
     usage: Vec<UsageRow>,
@@ -21,10 +22,12 @@ pub(crate) struct TenantRow {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Usage"))]
 struct UsageRow {
     resource: &'static str,
     used: Option<u64>,
     limit: Option<u64>,
+    #[cfg_attr(test, ts(type = r#""ok" | "near" | "reached" | null"#))]
     status: Option<&'static str>,
     rejected_seconds_ago: Option<u64>,
 }

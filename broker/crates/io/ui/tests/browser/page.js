@@ -21,7 +21,7 @@ export async function withPage(url, check, others = []) {
   const args = ["--ignore-certificate-errors"];
   browser ??= await chromium.launch({ executablePath: process.env.BARNABAS_BROWSER, args });
   const isOther = (address) => others.some((origin) => address.startsWith(`${origin}/`));
-  const page = await browser.newPage({ viewport: { width: 1312, height: 900 } });
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   page.setDefaultTimeout(60_000);
   const problems = [];
   page.on("pageerror", (error) => problems.push(error.stack));
@@ -68,6 +68,9 @@ export async function audit(page, name) {
   const size = page.viewportSize();
   await page.setViewportSize({ width: 360, height: 700 });
   assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 360);
+  await page.setViewportSize({ width: 390, height: 844 });
+  const path = join(process.env.BARNABAS_PICTURES, `${name}-phone.png`);
+  await page.screenshot({ path, caret: "initial" });
   await page.setViewportSize(size);
 }
 
@@ -86,7 +89,9 @@ export async function checkMarkupStaysText(page) {
   };
   await follow(page, "Topics");
   await follow(page, "markup");
-  await expectText("td", 3);
+  await expectText("td", 2);
+  await page.getByTitle("Open offset").click();
+  await expectText(".details code", 3);
   await follow(page, "Configuration");
   await see(page, "tr", /retention\.ms.*3600000/);
   await follow(page, "Consumers");
@@ -95,7 +100,7 @@ export async function checkMarkupStaysText(page) {
   await expectText("[role=option]", 1);
   await page.getByRole("option").click();
   await expectText("h1", 1);
-  // Partition 0, committed offset 0, end offset 1, lag 1.
-  await see(page, "tr", "markup0011");
+  // Partition 0, lag 1, its age, committed offset 0, end offset 1.
+  await see(page, "tr", /markup01\d.* s01/);
   assert.equal(await page.title(), `${MARKUP} · Barnabas`);
 }

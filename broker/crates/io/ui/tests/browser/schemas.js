@@ -47,7 +47,8 @@ for (const [server, url] of [
     await see(page, "td", 'JSON Schema #4"alice"');
     await see(page, "td", 'Protobuf #5{"reason":"late"}');
     await see(page, "td", /^plain$/);
-    await see(page, "td", /0000000063ff.*ID 99.*not found/);
+    await page.getByText("0000000063ff").click();
+    await see(page, ".details", /ID 99.*not found/);
     await audit(page, `decoded-${server}`);
     await visit(page, "#/topics/orders/schemas");
     await see(page, "tr", "orders-key");

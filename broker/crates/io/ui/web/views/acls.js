@@ -1,28 +1,45 @@
-// The cluster's ACLs.
+// The cluster's ACLs, and who can read and write a topic.
 
+import { access, covers } from "../access.js";
 import { el } from "../dom.js";
+import { UNKNOWN } from "../format.js";
 import { table } from "../table.js";
 import { badge, heading, text } from "../widgets.js";
-import { whenListed } from "./listing.js";
+import { slowDetail, whenListed } from "./listing.js";
 
-/**
- * @typedef {object} Acl
- * @property {string} principal
- * @property {string} host
- * @property {boolean} is_allowed
- * @property {string} operation
- * @property {string} resource_type
- * @property {string} resource
- * @property {boolean} is_prefix
- */
+const LIMITS =
+  "Super users need no ACL. A user also has the ACLs of its groups, and a denial wins.";
 
-export const aclsView = () => [heading("ACLs"), whenListed("acls", aclTable)];
+/** @param {Cluster} cluster */
+export function aclsView({ topics, groups }) {
+  const names = new Set([...topics, ...groups].map((it) => it.name.toLowerCase()));
+  const list = (/** @type {Acl[]} */ acls) => el("div.card", aclTable(acls, names));
+  return [heading("ACLs"), whenListed(slowDetail("acls"), list)];
+}
+
+/** @param {string} topic */
+export const accessTab = (topic) => whenListed(slowDetail("acls", { topic }), (acls) => [
+  table("principals", access(acls), [
+    { title: "Principal", value: (it) => it.principal, cell: (it) => text(it.principal) },
+    { title: "Read", value: (it) => it.read, cell: (it) => verdict(it.read) },
+    { title: "Write", value: (it) => it.write, cell: (it) => verdict(it.write) },
+    { title: "Host", value: (it) => it.host, cell: (it) => text(it.host) },
+  ], { ifEmpty: "No ACL allows or denies reading or writing this topic." }),
+  el("p.muted", [
+    LIMITS,
+    !acls.length && " With allow.everyone.if.no.acl.found, everyone has access to this topic.",
+  ]),
+  acls.length > 0 && [el("h2", "ACLs that apply"), aclTable(acls)],
+]);
+
+/** @param {import("../access.js").Verdict} value */
+const verdict = (value) => value ? badge(value === "Allowed" ? "good" : "bad", value) : UNKNOWN;
 
 /** @param {Acl} acl */
 const permission = (acl) => acl.is_allowed ? "Allow" : "Deny";
 
-/** @param {Acl[]} acls */
-const aclTable = (acls) => el("div.card", table("ACLs", acls, [
+/** @param {Acl[]} acls @param {Set<string>} [names] In lower case. */
+const aclTable = (acls, names = new Set()) => table("ACLs", acls, [
   { title: "Principal", value: (it) => it.principal, cell: (it) => text(it.principal) },
   {
     title: "Permission",
@@ -35,6 +52,11 @@ const aclTable = (acls) => el("div.card", table("ACLs", acls, [
   { title: "Pattern", value: (it) => it.is_prefix ? "Prefixed" : "Literal" },
   { title: "Host", value: (it) => it.host, cell: (it) => text(it.host) },
 ], {
-  filterBy: (it) =>
-    [it.principal, permission(it), it.operation, it.resource_type, it.resource].join(" "),
-}));
+  filterBy: (it, needle) => {
+    // Only the name of a topic or a group finds the wildcard, not `allow` or `alice`.
+    const isCovered = covers({ ...it, resource: it.resource.toLowerCase() }, needle) &&
+      (it.is_prefix || names.has(needle));
+    const words = [it.principal, permission(it), it.operation, it.resource_type, it.resource];
+    return isCovered ? needle : words.join(" ");
+  },
+});

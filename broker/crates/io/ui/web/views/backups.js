@@ -3,28 +3,12 @@
 import { el } from "../dom.js";
 import { bytes, count, dateTime, duration } from "../format.js";
 import { card, empty, facts, heading, notice, text } from "../widgets.js";
-import { whenListed } from "./listing.js";
-
-/** @typedef {{ generation: number, startedMs: number }} Generation */
-/**
- * @typedef {object} BackupStatus
- * @property {boolean} enabled
- * @property {Generation & { logBytes: number, hasCredentials: boolean } | null} lastComplete
- * @property {Generation & { staleCount: number, stalePartitions: string[] } | null} lastPartial
- * @property {{ verifiedMs: number } | null} lastVerified
- * @property {Generation & { phase: string } | null} running
- * @property {string[]} waitingFor
- * @property {string[]} unknownTopics
- * @property {string | null} error
- * @property {string | null} verifyError
- * @property {string | null} sweepError
- */
-/** @typedef {{ broker: number, status?: BackupStatus | null, error?: string }} BrokerBackups */
+import { slowDetail, whenListed } from "./listing.js";
 
 const DISABLED = "Backups are disabled. Set spec.tieredStorage.backup in the KafkaCluster, or " +
   "barnabas.backup.enable on standalone brokers.";
 
-export const backupsView = () => [heading("Backups"), whenListed("backups", backups)];
+export const backupsView = () => [heading("Backups"), whenListed(slowDetail("backups"), backups)];
 
 /** @param {BrokerBackups[]} brokers @returns {Content} */
 function backups(brokers) {

@@ -3,7 +3,7 @@
 import { el } from "../dom.js";
 import { UNKNOWN, bytes, compact, count, integer, percent } from "../format.js";
 import { table } from "../table.js";
-import { badge, bar, card, chip, gaps, heading, href, text } from "../widgets.js";
+import { badge, bar, card, chip, gaps, heading, href, scopeNote, text } from "../widgets.js";
 
 const LOADS = /** @type {const} */ ([
   { title: "Replicas", field: "replicas", format: integer, tone: "accent" },
@@ -15,10 +15,18 @@ const ADDRESS = {
   title: "Address",
   cell: (/** @type {Broker} */ it) => text(it.address ?? UNKNOWN),
 };
+/** @type {import("../table.js").Column<Broker>} */
+const VOLUME = { title: "Volume used", value: (it) => it.volume_used, format: percent };
+/** @type {import("../table.js").Column<Broker>} */
+const CONFIGS = {
+  title: "Configuration",
+  cell: ({ id }) => el("a", `Broker ${id}`, { href: href("brokers", String(id)) }),
+};
 
 /** @param {Cluster} cluster */
 export const brokersView = (cluster) => [
   heading("Brokers"),
+  scopeNote(cluster),
   gaps(cluster, "offsets"),
   racks(cluster),
   card("Details", table("brokers", cluster.brokers, [
@@ -27,11 +35,8 @@ export const brokersView = (cluster) => [
     ...cluster.brokers.some((it) => it.address) ? [ADDRESS] : [],
     { title: "Rack", value: (it) => rackOf(cluster, it) || UNKNOWN },
     ...LOADS.map((load) => ({ ...load, value: (/** @type {Broker} */ it) => it[load.field] })),
-    { title: "Volume used", value: (it) => it.volume_used, format: percent },
-    {
-      title: "Configuration",
-      cell: ({ id }) => el("a", `Broker ${id}`, { href: href("brokers", String(id)) }),
-    },
+    ...cluster.scope.describes_cluster ? [VOLUME] : [],
+    ...cluster.scope.describes_configs ? [CONFIGS] : [],
   ])),
   gaps(cluster, "sizes"),
 ];
@@ -57,7 +62,8 @@ export function racks(cluster) {
     const size = el("span.muted", count(members.length, "broker"));
     return el("div.rack", [el("h3.row.spread", [name || "No rack", size]), members.map(tile)]);
   });
-  const caption = el("small.muted", "relative to the most loaded broker");
+  const part = cluster.scope.is_unrestricted ? "" : "your topics only, ";
+  const caption = el("small.muted", `${part}relative to the most loaded broker`);
   return card("Load by rack", el("div.racks", columns), caption);
 }
 

@@ -5,16 +5,7 @@ import { table } from "../table.js";
 import { card, chip, heading, text, whenLoaded } from "../widgets.js";
 import { slowDetail } from "./listing.js";
 
-/**
- * @typedef {object} EffectiveConfig
- * @property {string} name
- * @property {string | null} value
- * @property {boolean} is_sensitive
- * @property {keyof typeof ORIGINS} origin
- * @property {string | null} inherited_from
- */
-
-/** In order of precedence. */
+/** @type {Record<string, string>} In order of precedence. */
 const ORIGINS = {
   topic: "Topic override",
   broker: "Broker override",
@@ -26,17 +17,17 @@ const ORIGINS = {
 
 /** @param {string} topic */
 export const topicConfigs = (topic) =>
-  configTable(`topics/${encodeURIComponent(topic)}/configs?all=true`);
+  configTable(slowDetail("topics/{topic}/configs", { topic, all: "true" }));
 
 /** @param {string} id */
 export const brokerConfigsView = (id) => [
   heading(`Broker ${id}`),
-  card("Effective configs", configTable(`brokers/${encodeURIComponent(id)}/configs`)),
+  card("Effective configs", configTable(slowDetail("brokers/{broker}/configs", { broker: id }))),
 ];
 
-/** @param {string} path */
-function configTable(path) {
-  return whenLoaded(slowDetail(path), (/** @type {EffectiveConfig[]} */ configs) => {
+/** @param {import("../api.js").Loaded<EffectiveConfig[]>} loaded */
+function configTable(loaded) {
+  return whenLoaded(loaded, (configs) => {
     const rows = Object.keys(ORIGINS).flatMap((key) => configs.filter((it) => it.origin === key));
     return table("configs", rows, [
       { title: "Config", value: (it) => it.name },

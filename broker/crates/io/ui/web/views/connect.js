@@ -22,8 +22,7 @@ export const inKubernetes = (cluster) => Boolean(cluster.status || cluster.gaps.
 /** @param {Cluster} cluster @param {string} [kind] @param {string} [name] */
 export function connectView(cluster, kind, name) {
   if (!inKubernetes(cluster)) return [heading("Connect"), empty(NO_KUBERNETES)];
-  /** @type {import("../api.js").Loaded<ConnectSummary>} */
-  const loaded = detail("connect", Math.floor(Date.now() / REFRESH_MS));
+  const loaded = detail("connect", {}, Math.floor(Date.now() / REFRESH_MS));
   const isDetail = name && (kind === "connectors" || kind === "mirrors");
   return [
     heading(isDetail ? name : "Connect"),

@@ -4,32 +4,13 @@ import { el } from "../dom.js";
 import { count, duration, integer, words } from "../format.js";
 import { table } from "../table.js";
 import { badge, card, facts, heading, href, link, notice, stats, text } from "../widgets.js";
-import { listed, whenListed } from "./listing.js";
-
-/** @typedef {{ subject: string, message: string }} LinkProblem */
-/** @typedef {[name: string, isWritable: boolean, lag: Measure, lagMs: Measure]} LinkedTopic */
-/**
- * @typedef {object} ClusterLink
- * @property {string} name
- * @property {string} state
- * @property {string} source
- * @property {boolean} is_known
- * @property {number} topic_count
- * @property {number} partition_count
- * @property {Measure} lag_records
- * @property {Measure} lag_ms
- * @property {number} late_records
- * @property {Measure} missing_records
- * @property {LinkProblem[]} problems
- * @property {LinkProblem[]} blockers
- * @property {import("./listing.js").Listing<LinkedTopic>} topics
- */
+import { listed, slowDetail, whenListed } from "./listing.js";
 
 /** @param {string} [name] */
 export function linksView(name) {
   return name
-    ? [heading(name), whenListed(`links?link=${encodeURIComponent(name)}`, linkDetail)]
-    : [heading("Cluster links"), whenListed("links", linkTable)];
+    ? [heading(name), whenListed(slowDetail("links", { link: name }), linkDetail)]
+    : [heading("Cluster links"), whenListed(slowDetail("links"), linkTable)];
 }
 
 /** @type {import("../format.js").Format} */

@@ -4,16 +4,22 @@ import { detail } from "../api.js";
 import { count } from "../format.js";
 import { notice, whenLoaded } from "../widgets.js";
 
-/** @template T @typedef {{ rows: T[], left_out: number, unsupported: string | null }} Listing */
+/** @import { Loaded, Parameters } from "../api.js" */
 
 const REFRESH_MS = 10_000;
 
-/** For data that changes slowly. @param {string} path */
-export const slowDetail = (path) => detail(path, Math.floor(Date.now() / REFRESH_MS));
+/**
+ * For data that changes slowly.
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {Parameters} [parameters]
+ */
+export const slowDetail = (route, parameters) =>
+  detail(route, parameters, Math.floor(Date.now() / REFRESH_MS));
 
-/** @template T @param {string} path @param {(rows: T[]) => Content} render @returns {Content} */
-export const whenListed = (path, render) =>
-  whenLoaded(slowDetail(path), (/** @type {Listing<T>} */ listing) => listed(listing, render));
+/** @template T @param {Loaded<Listing<T>>} loaded @param {(rows: T[]) => Content} render */
+export const whenListed = (loaded, render) =>
+  whenLoaded(loaded, (listing) => listed(listing, render));
 
 /**
  * @template T

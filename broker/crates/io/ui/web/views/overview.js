@@ -5,7 +5,9 @@ import { el } from "../dom.js";
 import { byteRate, bytes, compact, count, integer, sum } from "../format.js";
 import { series, totals } from "../history.js";
 import { table } from "../table.js";
-import { badge, card, gaps, heading, healthBadge, href, notice, stats, text } from "../widgets.js";
+import {
+  badge, card, gaps, heading, healthBadge, href, notice, scopeNote, stats, text,
+} from "../widgets.js";
 import { racks } from "./brokers.js";
 import { GROUP_COLUMNS } from "./groups.js";
 import { activity } from "./operations.js";
@@ -20,10 +22,11 @@ export function overview(cluster) {
   const online = brokers.filter((broker) => broker.is_online).length;
   const offline = brokers.length - online;
   const partitions = sum(topics.map((topic) => topic.partitions)) ?? 0;
-  const unknown = groups.filter((group) => group.lag === null).length;
-  const coverage = count(groups.length, "group") + (unknown ? `, ${integer(unknown)} unknown` : "");
+  const unknown = groups.filter((group) => group.lag === null || group.unknown_partitions).length;
+  const coverage = count(groups.length, "group") + (unknown ? `, ${unknown} incomplete` : "");
   return [
     heading("Overview", verdict(cluster)),
+    scopeNote(cluster),
     cluster.problems.map((problem) => notice("bad", "Health check failed:", text(problem))),
     gaps(cluster, "quorum", "offsets", "groups"),
     activity(cluster),
@@ -68,7 +71,7 @@ function busiestTopics(topics) {
 /** @param {Group[]} groups */
 function laggingGroups(groups) {
   const { name, state, trend, lag } = GROUP_COLUMNS;
-  const list = table("consumer groups", top(groups, (it) => it.lag), [name, state, trend, lag]);
+  const list = table("consumer groups", top(groups, (it) => it.lag), [name, lag, state, trend]);
   return card("Highest lag", list, el("a", "All groups", { href: href("groups") }));
 }
 

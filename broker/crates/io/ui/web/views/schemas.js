@@ -1,6 +1,6 @@
 // The schema registry's subjects and their versions.
 
-import { detail } from "../api.js";
+import { features } from "../api.js";
 import { diff } from "../diff.js";
 import { el } from "../dom.js";
 import { UNKNOWN, count, integer, schemaType } from "../format.js";
@@ -11,25 +11,25 @@ import { table } from "../table.js";
 import {
   card, chip, codeBlock, empty, facts, heading, href, link, text, whenLoaded,
 } from "../widgets.js";
+import { slowDetail } from "./listing.js";
 
-const REFRESH_MS = 10_000;
 /** Links to versions on each side of the selected one. */
 const NEIGHBORS = 5;
 /** Unchanged lines on each side of a change. */
 const CONTEXT = 5;
 
-/** @param {string} path */
-const load = (path) => detail(path, Math.floor(Date.now() / REFRESH_MS));
-
 /** The topic under the default subject name strategy. @param {string} subject */
 const topicOf = (subject) => /^(.+)-(?:key|value)$/.exec(subject)?.[1] ?? "";
+
+/** Without a registry, the pages only say how to add one, which a console's users cannot. */
+export const offersSchemas = () => features().registry || !session;
 
 /** @param {Cluster} cluster */
 export const schemasView = (cluster) => [heading("Schemas"), el("div.card", subjectTable(cluster))];
 
 /** @param {Cluster} cluster @param {string} [topic] Shows only this topic's subjects. */
 export function subjectTable(cluster, topic) {
-  return whenLoaded(load("subjects"), (/** @type {SubjectList | null} */ list) => {
+  return whenLoaded(slowDetail("subjects"), (list) => {
     const remedy = session ? "" : " Restart the command with --registry.";
     if (!list) return empty(`No schema registry is configured.${remedy}`);
     const topics = new Set(cluster.topics.map((it) => it.name));
@@ -53,9 +53,7 @@ export function subjectTable(cluster, topic) {
 
 /** @param {string} name @param {string} [version] By default, the latest. */
 export function subjectView(name, version) {
-  const query = new URLSearchParams(version ? { subject: name, version } : { subject: name });
-  /** @type {import("../api.js").Loaded<SubjectDetail>} */
-  const loaded = load(`subject?${query}`);
+  const loaded = slowDetail("subject", { subject: name, version });
   const { data } = loaded;
   return [
     el("div.row.spread", [
@@ -82,9 +80,9 @@ function schemaCard(name, subject) {
   };
   const others = subject.versions.filter((it) => it !== subject.version).reverse();
   const choices = [["", "None"], ...others.map((it) => [String(it), `Version ${it}`])];
-  const query = new URLSearchParams({ subject: name, version: state.compare });
+  const query = { subject: name, version: state.compare };
   const content = state.compare
-    ? whenLoaded(load(`subject?${query}`), (other) => changes([other, subject]))
+    ? whenLoaded(slowDetail("subject", query), (other) => changes([other, subject]))
     : codeBlock(subject.text);
   const picker = others.length > 0 && selectField("Compare with", state, "compare", choices);
   return card("Schema", content, picker);

@@ -4,17 +4,7 @@ import { el } from "../dom.js";
 import { byteRate, bytes, duration, integer, percent } from "../format.js";
 import { table } from "../table.js";
 import { badge, bar, empty, heading, href, text } from "../widgets.js";
-import { whenListed } from "./listing.js";
-
-/**
- * @typedef {object} Usage
- * @property {string} resource
- * @property {Measure} used
- * @property {Measure} limit
- * @property {keyof typeof STATUSES | null} status
- * @property {Measure} rejectedSecondsAgo
- */
-/** @typedef {{ name: string, usage: Usage[] }} Tenant */
+import { slowDetail, whenListed } from "./listing.js";
 
 /** @type {Record<string, [string, import("../format.js").Format]>} */
 const RESOURCES = {
@@ -44,7 +34,7 @@ const STATUSES = /** @type {const} */ ({
 /** @param {string} [name] Shows only this tenant. */
 export const tenantsView = (name) => [
   heading(name || "Tenants"),
-  whenListed("tenants", (/** @type {Tenant[]} */ all) => {
+  whenListed(slowDetail("tenants"), (all) => {
     const tenants = all.filter((it) => !name || it.name === name);
     const absent = name ? "Tenant not found." : "This cluster has no tenants.";
     return el("div.card", tenants.length ? usageTable(tenants) : empty(absent));

@@ -9,19 +9,22 @@ import { table } from "../table.js";
 import {
   badge, chip, facts, gaps, heading, healthBadge, href, notFound, whenLoaded,
 } from "../widgets.js";
-import { produceTab } from "./actions.js";
+import { accessTab } from "./acls.js";
 import { topicConfigs } from "./configs.js";
 import { GROUP_COLUMNS } from "./groups.js";
+import { produceTab } from "./produce.js";
 import { recordsTab } from "./records.js";
-import { subjectTable } from "./schemas.js";
+import { offersSchemas, subjectTable } from "./schemas.js";
 
 /** @type {{ id: string, label: string, render: (name: string, cluster: Cluster) => Content }[]} */
 const TABS = [
   { id: "records", label: "Records", render: recordsTab },
   { id: "partitions", label: "Partitions", render: partitionsTab },
   { id: "consumers", label: "Consumers", render: consumersTab },
+  { id: "throughput", label: "Throughput", render: throughputTab },
   { id: "schemas", label: "Schemas", render: (name, cluster) => subjectTable(cluster, name) },
   { id: "configs", label: "Configuration", render: topicConfigs },
+  { id: "access", label: "Access", render: accessTab },
   { id: "produce", label: "Produce", render: produceTab },
 ];
 
@@ -29,9 +32,12 @@ const TABS = [
 export function topicView(cluster, name, tabId) {
   const topic = cluster.topics.find((it) => it.name === name);
   if (!topic) return notFound("Topic", name);
-  const tabs = TABS.filter((tab) => tab.id !== "produce" || can("produce"));
+  /** @type {Record<string, boolean>} */
+  const usable = {
+    access: cluster.scope.describes_cluster, produce: can("produce"), schemas: offersSchemas(),
+  };
+  const tabs = TABS.filter((tab) => usable[tab.id] ?? true);
   const current = TABS.find((tab) => tab.id === tabId) ?? TABS[0];
-  const hasSize = topic.bytes !== null || !cluster.gaps.sizes;
   return [
     el("div.row.spread", [
       heading(name, healthBadge(topic), topic.is_internal && chip("neutral", "Internal")),
@@ -43,27 +49,31 @@ export function topicView(cluster, name, tabId) {
       ]),
     ]),
     gaps(cluster, "offsets"),
-    el("div.columns.compact", [
-      chart("Throughput", "records per second", [
-        { label: "Produced", tone: "accent", points: series("produced", name) },
-      ]),
-      hasSize && chart("Data rate", "after compression", [
-        { label: "Written", tone: "teal", points: series("bytes", name) },
-      ], byteRate),
-    ]),
     el("nav.tabs", tabs.map((tab) => el("a", tab.label, {
       href: href("topics", name, tab.id),
       "aria-current": tab === current && "page",
     })), { "aria-label": "Topic" }),
-    el("div.card", current.render(name, cluster)),
+    el(current.id === "throughput" ? "div.columns" : "div.card", current.render(name, cluster)),
     gaps(cluster, "sizes"),
   ];
 }
 
-/** @param {string} name */
-function partitionsTab(name) {
-  const path = `topics/${encodeURIComponent(name)}/partitions`;
-  return whenLoaded(detail(path), (/** @type {Partition[]} */ partitions) =>
+/** @param {string} name @param {Cluster} cluster */
+function throughputTab(name, cluster) {
+  const hasSize = !cluster.gaps.sizes || series("bytes", name).some((it) => it.value !== null);
+  return [
+    chart("Throughput", "records per second", [
+      { label: "Produced", tone: "accent", points: series("produced", name) },
+    ]),
+    hasSize && chart("Data rate", "after compression", [
+      { label: "Written", tone: "teal", points: series("bytes", name) },
+    ], byteRate),
+  ];
+}
+
+/** @param {string} topic */
+function partitionsTab(topic) {
+  return whenLoaded(detail("topics/{topic}/partitions", { topic }), (partitions) =>
     table("partitions", partitions, [
       { title: "Partition", value: (it) => it.index },
       {
@@ -90,7 +100,7 @@ function replica({ isr, adding, removing }, id) {
 function consumersTab(name, cluster) {
   const groups = cluster.groups.flatMap((group) =>
     group.topics.filter(([topic]) => topic === name).map(([, lag]) => ({ ...group, lag })));
-  const columns = [GROUP_COLUMNS.name, GROUP_COLUMNS.state, GROUP_COLUMNS.lag];
+  const columns = [GROUP_COLUMNS.name, GROUP_COLUMNS.lag, GROUP_COLUMNS.state];
   const ifEmpty = "No group has committed offsets for this topic.";
   return [gaps(cluster, "groups"), table("consumer groups", groups, columns, { ifEmpty })];
 }

@@ -1,5 +1,7 @@
 //! Cookies that are encrypted and authenticated with AES-256-GCM. No I/O.
 
+use std::io::{Read, Write};
+
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hmac;
@@ -7,12 +9,20 @@ use barnabas_http_api::header::{COOKIE, HeaderValue, SET_COOKIE};
 use barnabas_http_api::{ApiError, ApiRequest, ApiResponse};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 const KEY_BYTES_MIN: usize = 32;
 /// Browsers drop a cookie of more than 4,096 bytes.
-const CHUNK_BYTES: usize = 3900;
+pub(super) const CHUNK_BYTES: usize = 3900;
+/// More JSON than this exceeds two chunks, and so the 8 KiB that nginx allows a header by default.
+/// It is compressed, which brokers up to 0.4.0 cannot read.
+pub(super) const PLAIN_BYTES_MAX: usize = 5_800;
+/// Precedes compressed JSON.
+const COMPRESSED: u8 = 0;
 
 #[derive(Clone, Copy)]
 pub(super) enum Cookie {
@@ -44,7 +54,7 @@ impl Cookie {
             // The cookie outlives its session, so that the user is told about the expiry.
             Self::Session => "SameSite=Strict",
             // The callback is a cross-site navigation.
-            Self::Pending => "SameSite=Lax",
+            Self::Pending => "SameSite=Lax; Max-Age=900",
             Self::Notice => "SameSite=Strict; Max-Age=30",
             // 90 days: the provider may remember a user after the browser closes.
             Self::Reauthenticate => "SameSite=Strict; Max-Age=7776000",
@@ -121,7 +131,12 @@ impl CookieKey {
         let (nonce, sealed) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
         let nonce = Nonce::assume_unique_for_key(*nonce);
         let plain = self.cipher(cookie)?.open_in_place(nonce, Aad::empty(), sealed).ok()?;
-        serde_json::from_slice(plain).ok()
+        let Some(compressed) = plain.strip_prefix(&[COMPRESSED]) else {
+            return serde_json::from_slice(plain).ok();
+        };
+        let mut json = Vec::new();
+        DeflateDecoder::new(compressed).read_to_end(&mut json).ok()?;
+        serde_json::from_slice(&json).ok()
     }
 
     fn seal(
@@ -131,6 +146,11 @@ impl CookieKey {
         nonce: [u8; NONCE_LEN],
     ) -> Option<String> {
         let mut bytes = serde_json::to_vec(value).ok()?;
+        if bytes.len() > PLAIN_BYTES_MAX {
+            let mut encoder = DeflateEncoder::new(vec![COMPRESSED], Compression::default());
+            encoder.write_all(&bytes).ok()?;
+            bytes = encoder.finish().ok()?;
+        }
         let unique = Nonce::assume_unique_for_key(nonce);
         self.cipher(cookie)?.seal_in_place_append_tag(unique, Aad::empty(), &mut bytes).ok()?;
         Some(URL_SAFE_NO_PAD.encode([nonce.as_slice(), bytes.as_slice()].concat()))

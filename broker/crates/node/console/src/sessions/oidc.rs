@@ -1,49 +1,30 @@
-//! Sign-in at an identity provider. Details of failures go to the audit log, not to the browser.
+//! Sign-in at an identity provider. Users see its rejections; other details go to the audit log.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use barnabas_http_api::{ApiError, Principal, Query, UserStore, Visitor};
-use barnabas_oauth::code_flow::{CodeFlow, FlowError, UserTokens};
+use barnabas_http_api::{ApiError, Query, Visitor};
+use barnabas_oauth::code_flow::{FlowError, UserTokens, provider_error};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_security::sasl::{InvalidToken, Secret};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
-use serde::{Deserialize, Serialize};
 
+use super::identity::{Failure, Grant, OidcSignIn, User};
+use super::pending::PendingSignIn;
 use super::session::Proof;
 
-/// How long a user may take at the provider's sign-in page.
-const SIGN_IN_TIMEOUT_MS: i64 = 15 * 60_000;
-/// Maximum length of the URL fragment to return to. It fits in one cookie even if fully escaped.
-const FRAGMENT_BYTES_MAX: usize = 1300;
 /// How long the result of a refresh serves requests that still have the old cookie.
 const REFRESH_REUSE_MS: i64 = 30_000;
 const REFRESHES_MAX: usize = 256;
+const REVOCATION_WAIT: Duration = Duration::from_secs(1);
+const OPAQUE_TOKEN: &str =
+    ". An administrator must request an audience, or let the ID token identify users";
 const SEE_LOG: &str = "The broker's audit log has the reason.";
 
-/// An identity provider and the listener that accepts its tokens.
-#[derive(Debug)]
-pub struct OidcSignIn {
-    /// Obtains the tokens.
-    pub flow: CodeFlow,
-    /// Validates the tokens.
-    pub users: Arc<dyn UserStore>,
-}
-
-/// Binds a callback to the browser that started the sign-in.
-#[derive(Serialize, Deserialize)]
-pub(super) struct PendingSignIn {
-    state: String,
-    verifier: [u64; 4],
-    expires_ms: i64,
-    /// The view to return to. Always on the console's own page.
-    pub location: String,
-}
-
 pub(super) struct Provider {
-    flow: Arc<CodeFlow>,
-    pub users: Arc<dyn UserStore>,
+    pub config: Arc<OidcSignIn>,
     /// Oldest first.
     refreshes: Mutex<VecDeque<Refresh>>,
 }
@@ -56,30 +37,9 @@ struct Refresh {
     result: RefreshResult,
 }
 
-impl PendingSignIn {
-    pub(super) fn new(next: Option<&str>, now_ms: i64) -> Self {
-        let fragment = next.filter(|it| {
-            it.starts_with('#')
-                && it.len() <= FRAGMENT_BYTES_MAX
-                && it.bytes().all(|byte| byte.is_ascii_graphic())
-        });
-        Self {
-            state: format!("{:032x}", machine::random::<u128>()),
-            verifier: machine::random(),
-            expires_ms: now_ms + SIGN_IN_TIMEOUT_MS,
-            location: format!("/{}", fragment.unwrap_or_default()),
-        }
-    }
-
-    pub(super) fn matches(&self, callback: &Query, now_ms: i64) -> bool {
-        let state = callback.get("state").unwrap_or_default();
-        now_ms < self.expires_ms && Secret::new(state).is(&self.state)
-    }
-}
-
 impl Provider {
     pub(super) fn new(config: OidcSignIn) -> Self {
-        Self { flow: Arc::new(config.flow), users: config.users, refreshes: Mutex::default() }
+        Self { config: Arc::new(config), refreshes: Mutex::default() }
     }
 
     pub(super) async fn authorize(
@@ -88,7 +48,9 @@ impl Provider {
         pending: &PendingSignIn,
         reauthenticate: bool,
     ) -> Result<String, ApiError> {
-        let url = self.flow.authorize(&pending.state, pending.verifier, reauthenticate).await;
+        let PendingSignIn { state, verifier, .. } = pending;
+        let nonce = self.config.uses_id_token.then_some(state.as_str());
+        let url = self.config.flow.authorize(state, *verifier, nonce, reauthenticate).await;
         url.map_err(|error| report(visitor, &error))
     }
 
@@ -98,40 +60,66 @@ impl Provider {
         pending: &PendingSignIn,
         callback: &Query,
     ) -> Result<UserTokens, ApiError> {
-        let accepted = self.flow.accepts_issuer(callback.get("iss")).await;
+        let accepted = self.config.flow.accepts_issuer(callback.get("iss")).await;
         if !accepted.map_err(|error| report(visitor, &error))? {
             visitor.audit_failure("the iss parameter of the OIDC callback is missing or wrong");
             let message = "The response is not from the configured issuer. Ask an administrator.";
             return Err(ApiError::new(401, message));
         }
         let Some(code) = callback.get("code") else {
-            let error = callback.get("error").filter(|it| {
-                it.len() <= 64 && it.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
-            });
-            let reason = format!("the identity provider returned {}", error.unwrap_or("no code"));
-            visitor.audit_failure(&reason);
-            let message = format!("Sign-in failed: {reason}. Retry, or ask an administrator.");
-            return Err(ApiError::new(401, message));
+            let code = callback.get("error").unwrap_or("it returned no code");
+            let error = provider_error(code, callback.get("error_description"));
+            return Err(report(visitor, &FlowError::Rejected(error)));
         };
-        let tokens = Box::pin(self.flow.exchange(code, pending.verifier)).await;
+        let tokens = Box::pin(self.config.flow.exchange(code, pending.verifier)).await;
         tokens.map_err(|error| report(visitor, &error))
     }
 
-    /// Validates a newly issued token. Fails with 503 if a later one may be accepted.
-    pub(super) fn validate(
+    /// Validates newly issued tokens. Fails with 503 if later ones may be accepted.
+    pub(super) async fn validate(
         &self,
         visitor: &dyn Visitor,
         tokens: &UserTokens,
-    ) -> Result<Principal, ApiError> {
-        self.users.token_user(tokens.access.reveal()).map_err(|error| {
-            visitor.audit_failure(&format!("the token is not accepted: {error}"));
-            match error {
-                InvalidToken::Key | InvalidToken::NotYetValid | InvalidToken::Expired => {
-                    ApiError::unavailable(format!("Your token is not accepted: {error}. Retry."))
-                }
-                _ => ApiError::new(401, format!("Your token is not accepted. {SEE_LOG}")),
+        grant: Grant<'_>,
+        now_ms: i64,
+    ) -> Result<User, ApiError> {
+        let error = match Box::pin(self.config.identify(tokens, grant, now_ms)).await {
+            Ok(user) => return Ok(user),
+            Err(Failure::Provider(error)) => return Err(report(visitor, &error)),
+            Err(Failure::Missing(what)) => {
+                visitor.audit_failure(&format!("the identity provider sent no {what}"));
+                let message =
+                    format!("The identity provider sent no {what}. Ask an administrator.");
+                return Err(ApiError::new(401, message));
             }
+            Err(Failure::Token(error)) => error,
+        };
+        let hint = match error {
+            InvalidToken::Malformed if !self.config.uses_id_token => OPAQUE_TOKEN,
+            _ => "",
+        };
+        visitor.audit_failure(&format!("the token is not accepted: {error}{hint}"));
+        let message = format!("Your token is not accepted: {error}{hint}.");
+        Err(match error {
+            InvalidToken::Key | InvalidToken::NotYetValid | InvalidToken::Expired => {
+                ApiError::unavailable(format!("{message} Retry."))
+            }
+            _ => ApiError::new(401, message),
         })
+    }
+
+    /// Revokes the refresh token of a session. A slow provider does not hold up the sign-out.
+    pub(super) async fn revoke(&self, proof: &Proof) {
+        let Some(token) = proof.refresh_token().map(Secret::new) else { return };
+        let config = Arc::clone(&self.config);
+        let revocation = async move {
+            if let Err(cause) = config.flow.revoke(token.reveal()).await {
+                tracing::warn!(%cause, "failed to revoke the refresh token of a console session");
+            }
+        };
+        let revocation = revocation.boxed().shared();
+        machine::spawn(revocation.clone());
+        tokio::time::timeout(REVOCATION_WAIT, revocation).await.ok();
     }
 
     /// Returns `None` if the tokens can never be refreshed.
@@ -150,7 +138,7 @@ impl Provider {
 
     /// Joins a recent refresh of the same tokens, or starts one that a disconnect cannot cancel.
     fn start_refresh(&self, old: &Proof, now_ms: i64) -> Option<RefreshResult> {
-        let Proof::Tokens { refresh: Some(token), .. } = old else { return None };
+        let token = old.refresh_token()?;
         let mut recent = self.refreshes.lock().unpoisoned();
         recent.retain(|it| {
             let is_retriable = matches!(it.result.peek(), Some(Err(FlowError::Unavailable(_))));
@@ -162,8 +150,8 @@ impl Provider {
         if recent.len() >= REFRESHES_MAX {
             recent.pop_front();
         }
-        let (flow, token) = (Arc::clone(&self.flow), Secret::new(token));
-        let result = async move { flow.refresh(token).await }.boxed().shared();
+        let (config, token) = (Arc::clone(&self.config), Secret::new(token));
+        let result = async move { config.flow.refresh(token).await }.boxed().shared();
         machine::spawn(result.clone());
         recent.push_back(Refresh { old: old.clone(), started_ms: now_ms, result: result.clone() });
         Some(result)
@@ -173,8 +161,8 @@ impl Provider {
 fn report(visitor: &dyn Visitor, error: &FlowError) -> ApiError {
     visitor.audit_failure(&error.to_string());
     match error {
-        FlowError::Rejected(_) => {
-            ApiError::new(401, format!("The identity provider rejected the sign-in. {SEE_LOG}"))
+        FlowError::Rejected(reason) => {
+            ApiError::new(401, format!("The identity provider rejected the sign-in: {reason}."))
         }
         FlowError::Unavailable(_) => {
             ApiError::unavailable(format!("The identity provider is unavailable. Retry. {SEE_LOG}"))

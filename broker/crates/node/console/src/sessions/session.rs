@@ -1,7 +1,6 @@
 //! The content of a session cookie, and the reasons why a session ends. No I/O.
 
 use barnabas_http_api::{ApiError, SessionRef};
-use barnabas_oauth::code_flow::UserTokens;
 use serde::{Deserialize, Serialize};
 
 use super::cookies::CookieKey;
@@ -14,6 +13,9 @@ pub(super) struct Session {
     pub issued_ms: i64,
     pub expires_ms: i64,
     pub proof: Proof,
+    /// The person's name at the identity provider.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
 }
 
 /// What each request checks again. No `Debug`: it holds tokens.
@@ -25,6 +27,24 @@ pub(super) enum Proof {
         access: String,
         refresh: Option<String>,
     },
+    /// Stands for an ID token, or for an access token that is too large for a cookie.
+    Identity(Identity),
+}
+
+/// What a validated token said.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Identity {
+    /// A hash of the settings that validated the token.
+    pub settings: String,
+    /// The fingerprint of the key that signed the token. `None` for UserInfo.
+    pub key: Option<u64>,
+    /// Without the listener's prefix.
+    #[serde(with = "super::groups")]
+    pub groups: Vec<String>,
+    pub expires_ms: i64,
+    pub refresh: Option<String>,
+    /// The subject and the nonce of the first ID token.
+    pub origin: Option<(String, String)>,
 }
 
 /// Why a request has no user.
@@ -63,9 +83,13 @@ impl Proof {
         (!credentials.is_empty()).then(|| Self::Password(format!("{digest:032x}")))
     }
 
-    pub(super) fn tokens(tokens: &UserTokens) -> Self {
-        let refresh = tokens.refresh.as_ref().map(|token| token.reveal().to_owned());
-        Self::Tokens { access: tokens.access.reveal().to_owned(), refresh }
+    pub(super) fn refresh_token(&self) -> Option<&str> {
+        match self {
+            Self::Password(_) => None,
+            Self::Tokens { refresh, .. } | Self::Identity(Identity { refresh, .. }) => {
+                refresh.as_deref()
+            }
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Sessions as a browser sees them.
 
 mod fixture;
+mod providers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -136,23 +137,6 @@ async fn sends_no_code_to_unlisted_origin() {
     browser.single_sign_on("").await;
     assert!(world.state().grants.is_empty());
     assert!(world.state().audit[0].contains("allowed.urls"));
-}
-
-#[tokio::test]
-async fn splits_large_tokens_and_rejects_unusable_ones() {
-    let (world, mut browser) = World::start();
-    let token = |bytes| format!("carol.{}", "x".repeat(bytes));
-    for (token, message) in [(token(12_000), "too large"), ("opaque".into(), "not accepted")] {
-        world.state().token = token;
-        browser.single_sign_on("").await;
-        assert!(browser.session("message").await.contains(message));
-    }
-    for (bytes, cookies) in [(11_000, 4), (1, 1)] {
-        world.state().token = token(bytes);
-        browser.single_sign_on("").await;
-        assert_eq!(browser.user().await.unwrap(), "carol");
-        assert_eq!(browser.cookies.len(), cookies);
-    }
 }
 
 #[tokio::test]

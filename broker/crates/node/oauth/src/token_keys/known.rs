@@ -62,8 +62,20 @@ impl KnownKeys {
         token: &str,
         now_s: i64,
     ) -> Result<BearerToken, InvalidToken> {
-        let checked = rules.check(token, &self.keys.load(), now_s);
-        if checked == Err(InvalidToken::Key) {
+        self.with(|keys| rules.check(token, keys, now_s))
+    }
+
+    /// Runs a validation with the current keys.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::check`].
+    pub fn with<T>(
+        &self,
+        validate: impl FnOnce(&Jwks) -> Result<T, InvalidToken>,
+    ) -> Result<T, InvalidToken> {
+        let checked = validate(&self.keys.load());
+        if matches!(checked, Err(InvalidToken::Key)) {
             self.missed.notify_one();
         }
         checked

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use barnabas_http::client::Url;
 use barnabas_http_api::ApiKind;
+use barnabas_metadata::config::OIDC_RESERVED_PARAMETERS;
 use barnabas_oauth::code_flow::CodeFlowConfig;
 use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::Mechanism;
 
 use super::error::SettingsError;
 use super::http_api::HttpApiConfig;
-use super::sasl::{SaslConfig, issuer_trust};
+use super::sasl::{SaslConfig, TokenValidation, issuer_trust};
 use super::settings::Settings;
 
 const CLIENT_ID: &str = "console.oidc.client.id";
 const ISSUER: &str = "console.oidc.issuer";
 const KEY_FILE: &str = "console.session.key.file";
 const OAUTH_LISTENER: &str = "console.oauth.listener";
+const PARAMETERS: &str = "console.oidc.authorization.parameters";
 const URL: &str = "console.url";
 
 /// The configuration of an enabled console.
@@ -40,8 +42,12 @@ pub struct ConsoleConfig {
 /// `console.oidc.*`.
 #[derive(Clone, Debug)]
 pub struct OidcConfig {
-    /// The listener that validates access tokens.
+    /// The listener that validates tokens.
     pub listener: String,
+    /// Its rules and keys.
+    pub tokens: TokenValidation,
+    /// Whether the ID token identifies a user, instead of the access token.
+    pub uses_id_token: bool,
     /// The console's callback.
     pub redirect_url: String,
     /// The identity provider and the client.
@@ -114,16 +120,36 @@ fn oidc(
         return Err(SettingsError::invalid(ISSUER, reason));
     };
     let (tls, policy) = issuer_trust(settings, &listener, ISSUER, &issuer)?;
+    let uses_id_token = text(settings, "console.oidc.identity")? == Some("id-token");
+    let mut scopes = settings.list("console.oidc.scopes")?;
+    if uses_id_token && !scopes.iter().any(|it| it == "openid") {
+        scopes.insert(0, "openid".to_owned());
+    }
     let flow = CodeFlowConfig {
         issuer,
         token_issuer: tokens.rules.issuer.clone(),
         client_id: client_id.to_owned(),
         client_secret_file: text(settings, "console.oidc.client.secret.file")?.map(PathBuf::from),
-        scopes: settings.list("console.oidc.scopes")?,
+        scopes,
+        parameters: parameters(settings)?,
         tls,
         policy,
     };
-    Ok(Some(OidcConfig { listener, redirect_url: format!("{url}/auth/callback"), flow }))
+    let redirect_url = format!("{url}/auth/callback");
+    Ok(Some(OidcConfig { listener, tokens: tokens.clone(), uses_id_token, redirect_url, flow }))
+}
+
+fn parameters(settings: &Settings) -> Result<Vec<(String, String)>, SettingsError> {
+    let parse = |entry: &String| match entry.split_once('=').map(|it| (it.0.trim(), it.1.trim())) {
+        None | Some(("", _)) => {
+            Err(SettingsError::invalid(PARAMETERS, "expected NAME=VALUE, separated by commas"))
+        }
+        Some((name, _)) if OIDC_RESERVED_PARAMETERS.contains(&name) => {
+            Err(SettingsError::invalid(PARAMETERS, format!("{name} is reserved: remove it")))
+        }
+        Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
+    };
+    settings.list(PARAMETERS)?.iter().map(parse).collect()
 }
 
 fn origin(settings: &Settings) -> Result<Option<String>, SettingsError> {

@@ -414,6 +414,8 @@ fn rejects_insecure_or_incomplete_console() {
         ("console.oidc.client.id=\nconsole.oauth.listener=SASL_SSL", "client id"),
         ("console.oauth.listener=ssl", "SSL accepts no tokens"),
         ("console.oidc.issuer=http://sso.example", "https:// issuer"),
+        ("console.oidc.authorization.parameters=audience", "expected NAME=VALUE"),
+        ("console.oidc.authorization.parameters=a=b,redirect_uri=c", "redirect_uri is reserved"),
         ("console.session.key.file=", "needs a key"),
         ("console.url=", "OIDC needs the address"),
         ("console.url=http://kafka.example", "expected https://"),

@@ -1,7 +1,7 @@
 //! The shared web console.
 
 use crate::config::define::{def, null};
-use crate::config::{ConfigDef, ConfigType};
+use crate::config::{ConfigDef, ConfigType, Validator};
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
@@ -29,8 +29,16 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     null(
         "console.oauth.listener",
         ConfigType::String,
-        "The listener whose OAuth settings validate the access tokens of console users; by default \
+        "The listener whose OAuth settings validate the tokens of console users; by default \
          that of `console.listener`. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    def(
+        "console.oidc.authorization.parameters",
+        ConfigType::List,
+        "",
+        "Further `NAME=VALUE` parameters of the sign-in request, such as `audience=kafka`. Not a \
+         config of Apache Kafka.",
     )
     .internal(),
     null(
@@ -46,6 +54,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "File with the console's client secret; unset for a public client. Not a config of Apache \
          Kafka.",
     )
+    .internal(),
+    def(
+        "console.oidc.identity",
+        ConfigType::String,
+        "access-token",
+        "The token that identifies a console user. With `id-token`, access tokens may be opaque. \
+         Not a config of Apache Kafka.",
+    )
+    .check(Validator::OneOf(&["access-token", "id-token"]))
     .internal(),
     null(
         "console.oidc.issuer",

@@ -3,13 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use barnabas_security::Operation;
 use barnabas_wire::api::fetch::PartitionData;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
 use crate::PeerAddress;
 use crate::cluster::error::Result;
-use crate::cluster::{Client, EARLIEST, FetchOptions, FetchedBatches, Isolation, Partition};
+use crate::cluster::{
+    Client, EARLIEST, FetchOptions, FetchedBatches, Isolation, Metadata, Partition,
+    metadata_request,
+};
 
 /// How long a leader may take to return all ages.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -20,8 +24,6 @@ const PARTITION_MAX: i32 = 16 << 10;
 const RESPONSE_MAX: i32 = 2 << 20;
 /// Allows for reads from remote storage.
 const WAIT: Duration = Duration::from_millis(500);
-/// Maximum decompressed batch size in bytes.
-const BATCH_MAX: usize = 64 << 20;
 
 /// An offset or an age for each partition.
 type PartitionValues = BTreeMap<Partition, i64>;
@@ -38,13 +40,15 @@ enum FirstRecord {
 
 impl Client {
     /// Returns the age in seconds of the first record at or after each offset, where available.
-    /// Leaders that time out are added to `slow` and skipped in later calls.
-    pub(super) async fn ages(
+    /// Leaders that time out are added to `slow` and skipped in later calls. A batch that
+    /// exceeds `batch_bytes_max` when decompressed has no age.
+    pub async fn ages(
         &self,
-        unread: PartitionValues,
+        unread: BTreeMap<Partition, i64>,
+        batch_bytes_max: usize,
         slow: &mut BTreeSet<i32>,
         now_ms: i64,
-    ) -> PartitionValues {
+    ) -> BTreeMap<Partition, i64> {
         let mut ages = PartitionValues::new();
         if unread.is_empty() {
             return ages;
@@ -53,8 +57,8 @@ impl Client {
         let Ok(Ok(mut leaders)) = leaders else { return ages };
         leaders.retain(|leader, _| !slow.contains(&leader.id));
         let responses = leaders.into_iter();
-        let responses =
-            responses.map(|(leader, unread)| self.ages_at_leader(leader, unread, now_ms));
+        let responses = responses
+            .map(|(leader, unread)| self.ages_at_leader(leader, unread, batch_bytes_max, now_ms));
         for (found, late) in join_all(responses).await {
             ages.extend(found);
             slow.extend(late);
@@ -69,8 +73,15 @@ impl Client {
     ) -> Result<BTreeMap<PeerAddress, PartitionValues>> {
         let topics: BTreeSet<&String> = unread.keys().map(|(topic, _)| topic).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
-        let metadata = self.metadata(Some(&topics)).await?;
-        unread.retain(|(topic, index), _| metadata.leader(topic, *index).is_ok());
+        let mut request = metadata_request(Some(&topics));
+        request.include_topic_authorized_operations = true;
+        let metadata = Metadata::from(self.admin(request).await?);
+        // Brokers audit every denied fetch.
+        let may_read = |bits: i32| bits == i32::MIN || bits & (1 << Operation::Read.code()) != 0;
+        unread.retain(|(topic, index), _| {
+            metadata.leader(topic, *index).is_ok()
+                && metadata.topic(topic).is_ok_and(|it| may_read(it.topic_authorized_operations))
+        });
         let requested = unread.keys().map(|partition| (partition.clone(), EARLIEST)).collect();
         let starts = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
         for (partition, from) in &mut unread {
@@ -86,6 +97,7 @@ impl Client {
         &self,
         leader: PeerAddress,
         mut unread: PartitionValues,
+        batch_bytes_max: usize,
         now_ms: i64,
     ) -> (PartitionValues, Option<i32>) {
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
@@ -106,7 +118,7 @@ impl Client {
             let mut has_advanced = false;
             for (partition, data) in response {
                 let Some(from) = unread.remove(&partition) else { continue };
-                let first_record = first_record(&data, from, now_ms);
+                let first_record = first_record(&data, from, batch_bytes_max, now_ms);
                 has_advanced |= first_record != Some(FirstRecord::From(from));
                 match first_record {
                     Some(FirstRecord::Age(age)) => ages.insert(partition, age),
@@ -131,12 +143,17 @@ fn first_positions(unread: &PartitionValues) -> Vec<(Partition, i64)> {
 
 /// Finds the first record at or after `from`. Returns `None` on a partition error, or if the record
 /// is corrupt or has no timestamp.
-fn first_record(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRecord> {
+fn first_record(
+    data: &PartitionData,
+    from: i64,
+    batch_bytes_max: usize,
+    now_ms: i64,
+) -> Option<FirstRecord> {
     if !data.error_code.is_none() {
         return None;
     }
     let mut next = from;
-    for batch in FetchedBatches::new(data.clone(), BATCH_MAX) {
+    for batch in FetchedBatches::new(data.clone(), batch_bytes_max) {
         let batch = batch.ok()?;
         for record in batch.records() {
             let record = record.ok()?;
@@ -179,6 +196,7 @@ mod tests {
     /// The log start offset.
     const START: i64 = 5;
     const END: i64 = 9;
+    const BATCH_MAX: usize = 1 << 20;
     const NOW_MS: i64 = 100_000;
 
     /// Fetch data with high watermark [`END`] and one record per timestamp, from [`START`].
@@ -197,7 +215,7 @@ mod tests {
             let options = BatchOptions { codec, ..BatchOptions::default() };
             let data = partition_data(options, &[10_000, 70_500, 90_000]);
             assert_eq!(
-                first_record(&data, START + 1, NOW_MS),
+                first_record(&data, START + 1, BATCH_MAX, NOW_MS),
                 Some(FirstRecord::Age(29)),
                 "{codec:?}"
             );
@@ -207,7 +225,7 @@ mod tests {
     #[test]
     fn future_timestamp_has_age_zero() {
         let data = partition_data(BatchOptions::default(), &[NOW_MS + 5_000]);
-        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
+        assert_eq!(first_record(&data, START, BATCH_MAX, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
@@ -217,25 +235,31 @@ mod tests {
         let mut data = partition_data(options, &[10_000]);
         data.aborted_transactions =
             Some(vec![AbortedTransaction { producer_id: 1, first_offset: START }]);
-        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
+        assert_eq!(
+            first_record(&data, START, BATCH_MAX, NOW_MS),
+            Some(FirstRecord::From(START + 1))
+        );
     }
 
     #[test]
     fn skips_transaction_markers() {
         let options = BatchOptions { control: true, ..BatchOptions::default() };
         let mut data = partition_data(options, &[10_000]);
-        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
+        assert_eq!(
+            first_record(&data, START, BATCH_MAX, NOW_MS),
+            Some(FirstRecord::From(START + 1))
+        );
         data.high_watermark = START + 1;
-        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
+        assert_eq!(first_record(&data, START, BATCH_MAX, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
     fn errors_and_missing_timestamps_have_no_age() {
         let error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         let rejected = PartitionData { error_code, ..PartitionData::default() };
-        assert_eq!(first_record(&rejected, START, NOW_MS), None);
+        assert_eq!(first_record(&rejected, START, BATCH_MAX, NOW_MS), None);
         assert_eq!(
-            first_record(&partition_data(BatchOptions::default(), &[-1]), START, NOW_MS),
+            first_record(&partition_data(BatchOptions::default(), &[-1]), START, BATCH_MAX, NOW_MS),
             None
         );
     }
@@ -319,9 +343,9 @@ mod tests {
         let unread: PartitionValues = (0..3).map(|index| (("t".to_owned(), index), 2)).collect();
         let expected = PartitionValues::from([(("t".to_owned(), 0), 8), (("t".to_owned(), 2), 8)]);
         let mut slow = BTreeSet::new();
-        assert_eq!(cluster.ages(unread.clone(), &mut slow, NOW_MS).await, expected);
+        assert_eq!(cluster.ages(unread.clone(), BATCH_MAX, &mut slow, NOW_MS).await, expected);
         let started = Instant::now();
-        assert_eq!(cluster.ages(unread, &mut slow, NOW_MS).await, expected);
+        assert_eq!(cluster.ages(unread, BATCH_MAX, &mut slow, NOW_MS).await, expected);
         assert!(started.elapsed() < LOOKUP_TIMEOUT, "waited for the slow leader again");
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_wire::api::ListGroupsRequest;
 use barnabas_wire::api::list_groups::ListedGroup;
 
-use super::{GroupLag, TopicEnds};
+use super::TopicEnds;
 use crate::PeerAddress;
 use crate::cluster::error::{ClientError, Rejection, Result};
 use crate::cluster::{Client, Isolation, LATEST};
@@ -18,20 +18,16 @@ impl Client {
         Ok(response.groups)
     }
 
-    /// Adds the lag in seconds, where available. Leaders that time out are added to `slow`, and
-    /// skipped in later calls.
-    pub async fn measure_ages(
-        &self,
-        lag: &mut GroupLag<'_>,
-        slow: &mut BTreeSet<i32>,
-        now_ms: i64,
-    ) {
-        let ages = Box::pin(self.ages(lag.unread(), slow, now_ms)).await;
-        lag.set_ages(ages);
-    }
-
     /// Returns the end offsets of all partitions of `topics`.
     pub async fn topic_ends(&self, topics: BTreeSet<&String>) -> Result<TopicEnds> {
+        self.topic_offsets(topics, LATEST).await
+    }
+
+    pub(super) async fn topic_offsets(
+        &self,
+        topics: BTreeSet<&String>,
+        time: i64,
+    ) -> Result<TopicEnds> {
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let metadata = self.metadata(Some(&topics)).await?;
         let mut ends = TopicEnds::new();
@@ -41,7 +37,7 @@ impl Client {
             );
         }
         let online = ends.keys().filter(|it| metadata.leader(&it.0, it.1).is_ok());
-        let requested = online.map(|it| (it.clone(), LATEST)).collect();
+        let requested = online.map(|it| (it.clone(), time)).collect();
         let found = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
         ends.extend(found.into_iter().map(|(partition, end)| (partition, Some(end))));
         Ok(ends)

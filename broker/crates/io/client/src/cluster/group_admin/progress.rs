@@ -14,8 +14,6 @@ pub struct PartitionLag {
     pub committed: Option<i64>,
     /// The high watermark.
     pub end: Option<i64>,
-    /// The age of the first unread record in seconds.
-    age: Option<i64>,
 }
 
 impl PartitionLag {
@@ -27,12 +25,6 @@ impl PartitionLag {
             0 => Some(0),
             end => Some(end.saturating_sub(self.committed?).max(0)),
         }
-    }
-
-    /// The lag in seconds.
-    #[must_use]
-    pub fn seconds(&self) -> Option<i64> {
-        if self.records() == Some(0) { Some(0) } else { self.age }
     }
 }
 
@@ -50,7 +42,7 @@ impl<'a> GroupLag<'a> {
         ends: impl Fn(&str) -> Vec<(i32, Option<i64>)>,
     ) -> Self {
         let unread = |topic: &str| -> BTreeMap<i32, PartitionLag> {
-            let lag = |end| PartitionLag { end, ..PartitionLag::default() };
+            let lag = |end| PartitionLag { committed: None, end };
             ends(topic).into_iter().map(|(index, end)| (index, lag(end))).collect()
         };
         let mut topics = BTreeMap::new();
@@ -77,7 +69,7 @@ impl<'a> GroupLag<'a> {
     }
 
     /// Adds assigned partitions that the metadata may lack, such as those of a deleted topic.
-    pub fn include(&mut self, partitions: &BTreeSet<&'a Partition>) {
+    pub(super) fn include(&mut self, partitions: &BTreeSet<&'a Partition>) {
         for (topic, index) in partitions.iter().copied() {
             self.topics.entry(topic).or_default().entry(*index).or_default();
         }
@@ -108,12 +100,6 @@ impl<'a> GroupLag<'a> {
         sums.collect()
     }
 
-    /// The largest known lag in seconds. Zero only if all are known.
-    #[must_use]
-    pub fn seconds(&self) -> Option<i64> {
-        lower_bound(self.partitions().map(|(_, _, it)| it.seconds()), i64::max)
-    }
-
     /// The number of partitions whose lag in records is unknown.
     #[must_use]
     pub fn unknown_partitions(&self) -> usize {
@@ -125,26 +111,9 @@ impl<'a> GroupLag<'a> {
     pub fn is_empty(&self) -> bool {
         self.topics.values().all(BTreeMap::is_empty)
     }
-
-    /// The committed offsets that are below the end of their partition.
-    pub(super) fn unread(&self) -> BTreeMap<Partition, i64> {
-        let lagging = self.partitions().filter(|(_, _, it)| it.records() > Some(0));
-        lagging
-            .filter_map(|(topic, index, it)| Some(((topic.to_owned(), index), it.committed?)))
-            .collect()
-    }
-
-    pub(super) fn set_ages(&mut self, ages: BTreeMap<Partition, i64>) {
-        for ((topic, index), age) in ages {
-            if let Some(it) = self.topics.get_mut(topic.as_str()).and_then(|it| it.get_mut(&index))
-            {
-                it.age = Some(age);
-            }
-        }
-    }
 }
 
-fn lower_bound(
+pub(super) fn lower_bound(
     values: impl Iterator<Item = Option<i64>>,
     combine: fn(i64, i64) -> i64,
 ) -> Option<i64> {
@@ -172,7 +141,7 @@ mod tests {
 
     #[test]
     fn unknown_lag_is_not_zero() {
-        let lag = |committed, end| PartitionLag { committed, end, age: None }.records();
+        let lag = |committed, end| PartitionLag { committed, end }.records();
         assert_eq!(lag(None, Some(5_000)), None);
         assert_eq!(lag(None, Some(0)), Some(0));
         assert_eq!(lag(Some(3), None), None);

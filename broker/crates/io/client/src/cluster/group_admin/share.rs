@@ -46,14 +46,24 @@ impl Client {
         if !kind.eq_ignore_ascii_case(SHARE_GROUP) {
             return self.committed(coordinator, name).await;
         }
+        Ok(self.share_progress(coordinator, name).await?.0)
+    }
+
+    /// Returns the result of [`Client::consumed_offsets`], and the start offsets.
+    pub(super) async fn share_progress(
+        &self,
+        coordinator: &PeerAddress,
+        name: &str,
+    ) -> Result<(BTreeMap<Partition, i64>, BTreeMap<Partition, i64>)> {
         let share_offsets = self.share_offsets(coordinator, name).await?;
+        let starts = share_offsets.iter().map(|(it, (start, _))| (it.clone(), *start)).collect();
         let topics = share_offsets.keys().map(|it| &it.0).collect();
         let ends = self.topic_ends(topics).await?;
         let offsets = share_offsets.into_iter().map(|(partition, position)| {
             let end = ends.get(&partition).copied().flatten();
             (partition, offset(position, end))
         });
-        Ok(offsets.collect())
+        Ok((offsets.collect(), starts))
     }
 
     /// Returns the start offset and lag of each initialized share partition.

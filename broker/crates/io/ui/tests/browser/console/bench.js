@@ -76,6 +76,7 @@ async function measureSearches() {
   cli("acl create User:* --on topic:noisy.events --operation read");
   cli("topic create quiet.orders -p 3 -r 3");
   addHaystack(cluster, "noisy");
+  await reportPage("topics/noisy.events", "tbody code", "a million records");
   await quietP99(2);
   const alone = await quietP99(Math.ceil(SECONDS / 2));
   log(`p99 of the quiet tenant alone: ${alone} ms`);
@@ -125,6 +126,15 @@ async function timePage(user, path, selector) {
   return ms;
 }
 
+async function reportPage(path, selector, load) {
+  const times = [];
+  for (const user of names(path.replace("/", "-"), PAGE_LOADS)) {
+    times.push(await timePage(user, path, selector));
+  }
+  const median = times.sort((a, b) => a - b)[Math.floor(PAGE_LOADS / 2)];
+  report(`#/${path} with ${load}, median of ${PAGE_LOADS}`, median, 1000, "ms");
+}
+
 async function measurePages() {
   for (const topics = names("topic", TOPICS); topics.length;) {
     cli(["topic", "create", "-p", "1", "-r", "1", ...topics.splice(0, 500)]);
@@ -139,12 +149,7 @@ async function measurePages() {
   }, 300_000);
   const pages = { overview: ".stats", topics: "tbody a", "topics/topic-0": "tbody code" };
   for (const [path, selector] of Object.entries(pages)) {
-    const times = [];
-    for (const user of names(path.replace("/", "-"), PAGE_LOADS)) {
-      times.push(await timePage(user, path, selector));
-    }
-    const median = times.sort((a, b) => a - b)[Math.floor(PAGE_LOADS / 2)];
-    report(`#/${path} with ${TOPICS} topics, median of ${PAGE_LOADS}`, median, 1000, "ms");
+    await reportPage(path, selector, `${TOPICS} topics`);
   }
 }
 

@@ -62,6 +62,12 @@ export async function createRealm(tenants) {
 export const setTokenSeconds = (accessTokenLifespan) =>
   admin("PUT", `/${realm}`, { accessTokenLifespan });
 
+/** The sessions with a refresh token of the console. */
+export async function countProviderSessions() {
+  const [{ id }] = await admin("GET", `/${realm}/clients?clientId=console`);
+  return (await admin("GET", `/${realm}/clients/${id}/session-count`)).count;
+}
+
 /** Invalidates the user's refresh tokens. */
 export async function endProviderSessions(username) {
   const [{ id }] = await admin("GET", `/${realm}/users?exact=true&username=${username}`);

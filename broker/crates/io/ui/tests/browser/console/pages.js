@@ -15,6 +15,7 @@ const TENANT_PAGES = {
   "topics/shop.orders/records": "shop-order-2",
   "topics/shop.orders/partitions": "End offset",
   "topics/shop.orders/consumers": "shop.app",
+  "topics/shop.orders/throughput": "Data rate",
   "topics/shop.orders/schemas": "shop.orders-value",
   "topics/shop.orders/configs": "86400000",
   schemas: "shop.orders-value",
@@ -53,6 +54,17 @@ async function auditAll(context, page, role, pages) {
 
 test("shows tenant pages", (context) =>
   asUser("alice", "#/", (page) => auditAll(context, page, "tenant", TENANT_PAGES)));
+
+test("offers a tenant only pages that it can use", () => asUser("alice", "#/", async (page) => {
+  await see(page, "main", "cover only the topics and groups that you can see");
+  const links = page.locator("#navigation a");
+  const targets = await links.evaluateAll((all) => all.map((it) => it.hash));
+  const sections = ["overview", "brokers", "topics", "schemas", "groups", "tenants"];
+  assert.deepEqual(targets, sections.map((it) => `#/${it}`));
+  await visit(page, "#/topics/shop.orders");
+  await see(page, ".tabs", "Records");
+  assert.doesNotMatch(await page.innerText("main"), /Access|needs an ACL/);
+}));
 
 test("shows no inter-broker address", () => asUser("alice", "#/brokers", async (page) => {
   await see(page, "tr", /Online.*zone-c/);

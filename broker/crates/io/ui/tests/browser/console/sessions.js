@@ -9,7 +9,7 @@ import {
 } from "./cluster.js";
 import { asUser, button, cli, cluster, cookieOf, expectAudit, field, readLogs } from "./fixture.js";
 import {
-  CLIENT_SECRET, PREFIX, TOKEN_SECONDS, endProviderSessions, setTokenSeconds,
+  CLIENT_SECRET, PREFIX, TOKEN_SECONDS, countProviderSessions, endProviderSessions, setTokenSeconds,
 } from "./keycloak.js";
 
 const ALERT = "[role=alert]";
@@ -51,8 +51,10 @@ for (const [user, principal] of [["alice", `${PREFIX}alice`], ["shop-ops", "shop
     }
     const [cookie, another] = [await cookieOf(page), await login("shop-ops")];
     await expectEverywhere(200, cookie);
+    const grants = await countProviderSessions();
     await signOut(page);
     await see(page, "h1", "Sign in");
+    assert.equal(await countProviderSessions(), user === "alice" ? grants - 1 : grants);
     await expectEverywhere(401, cookie);
     await expectEverywhere(200, another);
     for (const api of ["SignIn", "SignOut"]) await expectAudit(principal, { api });

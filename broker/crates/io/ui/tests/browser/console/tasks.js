@@ -34,7 +34,7 @@ for (const { name, ssoUser } of TENANTS) {
   test(`${name}: finds a record among a million`, () => {
     addHaystack(cluster, name);
     return asUser(ssoUser, `#/topics/${name}.events`, async (page) => {
-      if (name === "shop") await field(page, "JSON field").fill("status=lost");
+      if (name === "shop") await field(page, "Field").fill("status=lost");
       else await field(page, "Contains text").fill("lost");
       await page.keyboard.press("Enter");
       assert.equal(await finishSearch(page), "Found 1 record. Reached the end.");
@@ -45,6 +45,7 @@ for (const { name, ssoUser } of TENANTS) {
         await Promise.all([page.waitForEvent("download"), button(page, "Download").click()]);
       assert.equal(JSON.parse(readFileSync(await file.path())).key, "needle");
       await page.getByTitle("Open offset").click();
+      await follow(page, "Open as page");
       await page.reload();
       await see(page, "pre", '"status": "lost"');
       await see(page, "td", `${name}-trace`);
@@ -74,6 +75,19 @@ for (const { name, ssoUser } of TENANTS) {
   }));
 }
 
+test("shows who can read and write a topic", () => {
+  cli("acl create auditor --on topic:* --operation read");
+  return asUser("root", "#/topics/shop.orders/access", async (page) => {
+    await see(page, "tr", "User:shop-opsAllowedAllowed");
+    await see(page, "tr", "User:auditorAllowed–");
+    assert.doesNotMatch(await page.innerText("main"), /bank/);
+    await audit(page, "console-access");
+    await visit(page, "#/acls?ACLs.filter=shop.orders");
+    await see(page, "tr", "Resource type");
+    assert.match(await page.innerText("tbody"), /auditor[^]*shop-ops|shop-ops[^]*auditor/);
+  });
+});
+
 test("goes to an offset or a time, and follows", () => {
   const records = "#/topics/shop.orders/records";
   return asUser("shop-ops", `${records}?start=offset&offset=2`, async (page) => {
@@ -89,10 +103,10 @@ test("goes to an offset or a time, and follows", () => {
 });
 
 test("produces a record", () => asUser("alice", "#/topics/shop.orders/produce", async (page) => {
-  await field(page, "Value format").selectOption("schema");
   await field(page, "Value").fill('{"item": "shop-teapot", "note": ""}');
   await page.setViewportSize({ width: 1312, height: 700 });
   await field(page, "Value subject").press("Enter");
+  await button(page, "Produce to partition 0").click();
   await see(page, STATUS, "Record written.");
   const { y, height } = await page.locator(`${STATUS} .notice`).boundingBox();
   assert.ok(y + height <= 700, "the outcome is off the screen");

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 use barnabas_http::client::Url;
 use barnabas_http_api::{
     ApiError, ApiRequest, ApiResponse, Method, Principal, Revocations, SessionLayer, SessionRef,
@@ -14,14 +16,23 @@ use barnabas_http_api::{
 };
 use barnabas_oauth::IssuerPolicy;
 use barnabas_oauth::code_flow::{CodeFlow, CodeFlowConfig};
+use barnabas_oauth::token_keys::{KeySource, KnownKeys, TokenKeysReader};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_runtime::{Clock, Machine, machine};
-use barnabas_security::sasl::{InvalidToken, Mechanism, ScramCredential, ScramMechanism, Secret};
+use barnabas_security::sasl::{
+    InvalidToken, Mechanism, ScramCredential, ScramMechanism, Secret, TokenRules,
+};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures::future::{BoxFuture, ready};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use crate::sessions::{OidcSignIn, SessionConfig, Sessions};
+
+const ISSUER: &str = "http://localhost/realm";
+static SIGNER: LazyLock<EcdsaKeyPair> =
+    LazyLock::new(|| EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap());
 
 #[derive(Debug, Default)]
 pub(super) struct State {
@@ -45,6 +56,60 @@ pub(super) struct State {
     pub token_status: Option<u16>,
     /// The bodies of the token requests. The nth is issued the refresh token `rN`.
     pub grants: Vec<String>,
+    /// The bodies of the revocation requests.
+    pub revocations: Vec<String>,
+    pub parameters: Vec<(String, String)>,
+    /// The groups of the access token.
+    pub groups: Vec<String>,
+    pub uses_id_token: bool,
+    /// Of the last authorization request.
+    pub nonce: Option<String>,
+    /// The claims of the ID token besides the standard ones. `None` omits the token.
+    pub id_claims: Option<Value>,
+    pub user_info: Value,
+    pub user_info_endpoint: Option<&'static str>,
+    /// Replaces fields of the token response.
+    pub token_fields: Value,
+    /// Whether new brokers trust another key than the provider's.
+    pub has_other_key: bool,
+}
+
+fn id_token(state: &State) -> Option<String> {
+    let now_s = state.now_ms / 1000;
+    let mut claims = json!({
+        "iss": ISSUER, "aud": "console", "sub": "s1", "iat": now_s, "exp": now_s + 60,
+        "nonce": state.nonce,
+    });
+    claims.as_object_mut()?.extend(state.id_claims.clone()?.as_object()?.clone());
+    let parts = [json!({"alg": "ES256"}), claims];
+    let signed = parts.map(|it| URL_SAFE_NO_PAD.encode(it.to_string())).join(".");
+    let signature = SIGNER.sign(&SystemRandom::new(), signed.as_bytes()).unwrap();
+    Some(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature)))
+}
+
+fn keys(has_other: bool) -> Arc<KnownKeys> {
+    let other = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap();
+    let point = if has_other { &other } else { &*SIGNER }.public_key().as_ref();
+    let [x, y] = [&point[1..33], &point[33..]].map(|it| URL_SAFE_NO_PAD.encode(it));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let jwks = json!({"keys": [{"kty": "EC", "crv": "P-256", "x": x, "y": y}]});
+    std::fs::write(file.path(), jwks.to_string()).unwrap();
+    let keys = Arc::new(KnownKeys::new(KeySource::File(file.path().into())));
+    TokenKeysReader::open(vec![Arc::clone(&keys)], &Machine::real()).unwrap();
+    keys
+}
+
+fn rules() -> TokenRules {
+    TokenRules {
+        audiences: vec!["kafka".into()],
+        allows_unverified_audience: false,
+        issuer: Some(ISSUER.into()),
+        clock_skew_s: 0,
+        user_claim: "email".into(),
+        scope_claim: "scope".into(),
+        groups_claim: Some("groups".into()),
+        checks_type: true,
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -71,7 +136,12 @@ impl World {
     }
 
     pub(super) fn broker(&self, timeout_s: u64) -> Arc<Sessions> {
+        let (parameters, uses_id_token) = {
+            let state = self.state();
+            (state.parameters.clone(), state.uses_id_token)
+        };
         let config = CodeFlowConfig {
+            parameters,
             issuer: Url::parse("http://localhost/realm/").unwrap(),
             client_id: "console".into(),
             token_issuer: Some("https://provider.test".into()),
@@ -87,7 +157,14 @@ impl World {
             cluster_id: "cluster".into(),
             timeout: Duration::from_secs(timeout_s),
             url: None,
-            oidc: Some(OidcSignIn { flow, users: Arc::new(self.clone()) }),
+            oidc: Some(OidcSignIn {
+                flow,
+                users: Arc::new(self.clone()),
+                rules: rules(),
+                keys: keys(self.state().has_other_key),
+                prefix: "corp:".into(),
+                uses_id_token,
+            }),
             revocations: Arc::new(self.clone()),
             clock: Arc::new(self.clone()),
         });
@@ -112,29 +189,49 @@ impl World {
         let mut state = self.state();
         if head.starts_with("GET /realm/.well-known/openid-configuration ") {
             let document = json!({
-                "issuer": state.issuer.unwrap_or("http://localhost/realm"),
+                "issuer": state.issuer.unwrap_or(ISSUER),
+                "revocation_endpoint": "http://localhost/revoke",
+                "userinfo_endpoint": state.user_info_endpoint.unwrap_or("http://localhost/me"),
                 "authorization_response_iss_parameter_supported": state.issuer.is_some(),
                 "authorization_endpoint": "https://provider.test/authorize",
                 "token_endpoint": state.token_endpoint.unwrap_or("http://localhost/token"),
             });
             return (200, document);
         }
+        if head.starts_with("GET /me ") {
+            assert!(head.contains(&format!("authorization: Bearer {}", state.token)));
+            return (
+                state.user_info["status"].as_u64().map_or(200, |it| it as u16),
+                state.user_info.clone(),
+            );
+        }
+        if head.starts_with("POST /revoke ") {
+            state.revocations.push(form);
+            return (200, Value::Null);
+        }
         assert!(head.starts_with("POST /token "));
         assert_eq!(head.contains("authorization"), state.client_secret_file.is_some());
         state.authorization =
             head.lines().find_map(|it| it.strip_prefix("authorization: ")).map(str::to_owned);
-        state.grants.push(form);
-        let tokens = json!({
+        state.grants.push(form.clone());
+        if let Some(status @ 400) = state.token_status {
+            return (status, json!({"error": "invalid_grant", "error_description": form}));
+        }
+        let mut tokens = json!({
             "token_type": "Bearer",
             "access_token": state.token,
+            "id_token": id_token(&state),
             "refresh_token": format!("r{}", state.grants.len()),
         });
+        for (name, value) in state.token_fields.as_object().into_iter().flatten() {
+            tokens[name] = value.clone();
+        }
         (state.token_status.unwrap_or(200), tokens)
     }
 }
 
 impl Browser {
-    /// Sends a request as the listener would. The API responds with the name of its caller.
+    /// Sends a request as the listener would. The API responds with its caller and the groups.
     pub(super) async fn send(&mut self, method: Method, target: &str, body: &str) -> ApiResponse {
         let mut request = ApiRequest::new(method, target, body.to_owned());
         request.is_encrypted = true;
@@ -142,7 +239,11 @@ impl Browser {
         request.headers.insert("cookie", pairs.join("; ").parse().unwrap());
         request.headers.insert("x-barnabas-ui", 1_u16.into());
         let mut response = match self.broker.admit(&self.world, &request) {
-            Ok(Some(principal)) => ApiResponse::ok("text/plain", principal.name().to_owned()),
+            Ok(Some(principal)) => {
+                let groups = principal.groups().iter().map(|it| &**it);
+                let names = Vec::from_iter([principal.name()].into_iter().chain(groups));
+                ApiResponse::ok("text/plain", names.join(" "))
+            }
             Ok(None) => self.broker.serve(&self.world, &request).await,
             Err(error) => error.into(),
         };
@@ -189,6 +290,7 @@ impl Browser {
             ApiRequest::new(Method::GET, response.headers["location"].to_str().unwrap(), "");
         assert_eq!(request.path, "https://provider.test/authorize");
         let query = request.parameters().unwrap();
+        self.world.state().nonce = query.get("nonce").map(str::to_owned);
         let callback = format!("/auth/callback?code=c&state={}", query.get("state").unwrap());
         (callback, query.get("code_challenge").unwrap().to_owned())
     }
@@ -285,7 +387,8 @@ impl UserStore for World {
             return Err(InvalidToken::Key);
         }
         let (user, _) = token.split_once('.').ok_or(InvalidToken::Malformed)?;
-        (self.state().token == token).then(|| Principal::user(user)).ok_or(InvalidToken::Expired)
+        let principal = Principal::user(user).with_groups(self.state().groups.clone());
+        (self.state().token == token).then_some(principal).ok_or(InvalidToken::Expired)
     }
 
     fn failure_delay(&self) -> Duration {

@@ -23,7 +23,7 @@ const PRINCIPAL_PREFIX: &str = "barnabas.sasl.oauthbearer.principal.prefix";
 const TRUST_STORE: &str = "ssl.truststore.";
 
 /// OAUTHBEARER token validation settings.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct TokenValidation {
     /// Required claims.
     pub rules: TokenRules,

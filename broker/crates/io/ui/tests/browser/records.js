@@ -1,0 +1,187 @@
+// Daily tasks with records as applications write them, in `barnabas-broker dev`.
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { after, test } from "node:test";
+
+import { audit, closeBrowser, follow, see, visit, withPage } from "./page.js";
+import { BROKER, cliFor, directory, freePorts, start, startUi, stopAll } from "./processes.js";
+
+const STATUS = "[role=status]";
+const ROW = "tr.line-row";
+const ORDERS = 240;
+/** Orders are a minute apart, and the last one is an hour old. */
+const timeOf = (id) => START_MS + id * 60_000;
+const START_MS = Math.floor(Date.now() / 60_000 - 60 - ORDERS) * 60_000;
+
+const [port, pagePort, registryPort] = await freePorts(3);
+await start(BROKER, [
+  "dev", "--port", port, "--page-port", pagePort, "--dir", `${directory}/dev`,
+  "--registry", "--registry-port", registryPort, "--rest-port", 0,
+], /Stop with/);
+const [bootstrap, registry] = [`127.0.0.1:${port}`, `http://127.0.0.1:${registryPort}`];
+const cli = cliFor(bootstrap, "--registry", registry);
+const actions = ["--actions", "produce,resend,reset-offsets"];
+const { match: url } = await startUi("-b", bootstrap, "--registry", registry, ...actions);
+
+/** As Python's `json.dumps` writes it, with a `Long` key and a tracing header. */
+function order(id) {
+  const key = Buffer.alloc(8);
+  key.writeBigInt64BE(4_000_000_000n + BigInt(id));
+  const name = id === 7 ? String.raw`M\u00fcller` : "Smith";
+  const items = `[{"sku": "A-${id}", "price": ${id}.50}, {"sku": "B", "price": 1}]`;
+  return JSON.stringify({
+    partition: id % 3,
+    timestamp: timeOf(id),
+    keyBase64: key.toString("base64"),
+    value: `{"id": ${id}, "customer": {"name": "${name}"}, "items": ${items}}`,
+    headers: [{ name: "traceparent", value: `00-4bf92f3577b34da6a3ce929d0e0e4736-${id}-01` }],
+  });
+}
+
+cli("topic create orders changes letters -p 3");
+const produce = "produce orders --json --keep-timestamps --keep-partitions";
+cli(produce, Array.from({ length: ORDERS }, (_, id) => order(id)).join("\n"));
+const email = { name: "email", type: ["null", "string"] };
+const row = { type: "record", name: "Value", fields: [email] };
+cli("schema register changes-value -", JSON.stringify({
+  type: "record", name: "db.shop.Envelope", fields: [{ name: "after", type: ["null", row] }],
+}));
+cli("produce changes --encode", '{"after": {"email": "ana@example.com"}}');
+cli("produce letters --json", JSON.stringify({
+  valueBase64: Buffer.from("\0\0\0\0\x01\x02\x02\x1eana@example.com").toString("base64"),
+  headers: [
+    { name: "kafka_dlt-original-topic", value: "changes" },
+    { name: "kafka_dlt-exception-stacktrace", value: "at com.shop.Orders.handle()\n".repeat(80) },
+  ],
+}));
+
+after(async () => {
+  stopAll();
+  await closeBrowser();
+});
+
+const field = (page, label) => page.getByLabel(label, { exact: true });
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const open = (target, check) => withPage(url, async (page) => {
+  await see(page, "h1", "Overview");
+  await visit(page, `#/${target}`);
+  await check(page);
+});
+
+/** Waits until the list has the orders from `first` to `last`, in that order. */
+async function expectOrders(page, first, last) {
+  const length = Math.abs(last - first) + 1;
+  await see(page, "small", new RegExp(`^${length} records?$`));
+  const ids = (await page.locator(ROW).allTextContents()).map((it) => /"id": (\d+)/.exec(it)[1]);
+  const step = Math.sign(last - first);
+  assert.deepEqual(ids.map(Number), Array.from({ length }, (_, i) => first + i * step));
+}
+
+async function search(page, label, text) {
+  await button(page, "Clear").click();
+  await field(page, label).fill(text);
+  await page.keyboard.press("Enter");
+}
+
+test("fills the screen with the newest records, and pages back", () =>
+  open("topics/orders", async (page) => {
+    await expectOrders(page, 239, 140);
+    const { y, height } = await page.locator(ROW).nth(14).boundingBox();
+    assert.ok(y + height <= 900, `the 15th record ends at ${y + height} px`);
+    await see(page, ROW, "4000000239");
+    await audit(page, "records");
+    await visit(page, "#/topics/orders/records?text=id");
+    await see(page, "strong", "There may be more");
+    await Promise.all([page.waitForResponse(/scan$/), button(page, "Load newer").click()]);
+    await see(page, "button", "Continue");
+    await see(page, "strong", "There may be more");
+    await visit(page, "#/topics/orders");
+    for (const last of [40, 0]) {
+      await button(page, "Load older").click();
+      await expectOrders(page, 239, last);
+    }
+  }));
+
+test("starts and stops at a time, and pages both ways", () => {
+  const [time, stop] = [100, 110].map((id) => new Date(timeOf(id)).toJSON());
+  return open(`topics/orders/records?start=time&time=${time}&stop=${stop}`, async (page) => {
+    await expectOrders(page, 100, 110);
+    await button(page, "Load older").click();
+    await expectOrders(page, 0, 110);
+    await visit(page, `#/topics/orders/records?stop=${new Date(timeOf(230)).toJSON()}`);
+    await expectOrders(page, 239, 230);
+  });
+});
+
+test("finds records, and opens them in place", () => open("topics/orders", async (page) => {
+  for (const [label, text, first, last] of [
+    ["Key", "4000000042", 42, 42],
+    ["Header", "traceparent=00-4bf92f3577b34da6a3ce929d0e0e4736-9-01", 9, 9],
+    ["Field", "items[0].price > 237", 239, 237],
+    ["Contains text", "Müller", 7, 7],
+  ]) {
+    await search(page, label, text);
+    await expectOrders(page, first, last);
+  }
+  await page.getByText("Müller").click();
+  await see(page, ".details pre", '"name": "Müller"');
+  await see(page, ".details td", "4bf92f");
+  await audit(page, "records-open");
+  await search(page, "Field", "costumer.name=Smith");
+  await see(page, STATUS, "No record that was read has this field.");
+  await search(page, "Field", "id=1 AND id=2");
+  await see(page, STATUS, "unknown syntax");
+  await visit(page, "#/topics/changes/records?field=after.email%3Dana@example.com");
+  await see(page, STATUS, "Found 1 record.");
+}));
+
+test("produces and resends with the topic's schema", () =>
+  open("topics/changes/produce", async (page) => {
+    assert.equal(await field(page, "Value format").inputValue(), "schema");
+    await field(page, "Value").fill('{"after": null}');
+    await field(page, "Value format").selectOption("text");
+    await button(page, "Preview").click();
+    await see(page, ".notice", "Consumers may fail to decode this.");
+    await field(page, "Value format").selectOption("schema");
+    await button(page, "Preview").click();
+    await see(page, ".chip", "Avro");
+    await button(page, /^Produce to partition/).click();
+    await see(page, STATUS, "Record written.");
+    await visit(page, "#/topics/letters");
+    assert.ok((await page.locator(ROW).boundingBox()).height < 40);
+    await page.getByTitle("Open offset").click();
+    await button(page, "Preview").click();
+    await see(page, "section:has(form) pre", "ana@example.com");
+    await button(page, /^Resend to changes/).click();
+    await see(page, STATUS, "Record written.");
+  }));
+
+test("explains lag with the numbers of the CLI", async () => {
+  cli("group reset billing --topic orders -p 0 --to 75");
+  cli("group reset billing --topic orders -p 1 --to 10");
+  cli("topic trim orders -p 1 --to 30");
+  const consumer = ["-b", bootstrap, "-X", "client.id=biller", "-X", "enable.auto.commit=false"];
+  const { child } = await start("kcat", [...consumer, "-G", "billing", "orders"], /assigned/);
+  await open("groups/billing", async (page) => {
+    await see(page, "tr", /orders051 h \d+ min7580biller.*Offset 75/);
+    await see(page, "tr", /orders170.*20 deleted unread1080biller.*Offset 30/);
+    await see(page, "tr", /orders2up to 80–None80biller.*Offset 0/);
+    const { groups: [{ lag }] } = JSON.parse(cli("group describe billing --output json"));
+    await see(page, ".facts", `Lag≥ ${lag}`);
+    await audit(page, "group-lag");
+    await follow(page, "Offset 75");
+    await see(page, `${ROW}:first-child`, '"id": 225');
+  });
+  child.kill("SIGINT");
+});
+
+test("resets to a local time", () => open("groups/audit/reset?topic=orders", async (page) => {
+  cli("group reset audit --topic orders --to end");
+  await field(page, "Reset to").selectOption("time");
+  const time = new Date(timeOf(234) - new Date().getTimezoneOffset() * 60_000);
+  await field(page, "Local time").fill(time.toJSON().slice(0, 16));
+  await button(page, "Preview").click();
+  await see(page, "p", "The first records from");
+  assert.equal(await page.getByText("Repeats 2 offsets").count(), 3);
+}));
