@@ -33,7 +33,7 @@ mod tiered_storage;
 pub use crate::resources::Resources;
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
 pub use certificates::Certificates;
-pub use console::{ClientSecretRef, Console, ConsoleAction, ConsoleOidc};
+pub use console::{ClientSecretRef, Console, ConsoleAction, ConsoleIdentity, ConsoleOidc};
 pub(crate) use http_api::declare_http_api_rules;
 pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SchemaRegistry};
 pub(crate) use listener::declare_listener_rules;

@@ -285,11 +285,30 @@ spec:
                         - key
                         - name
                         type: object
+                      identity:
+                        description: The token that identifies a console user.
+                        enum:
+                        - access-token
+                        - id-token
+                        type: string
                       listener:
-                        description: The `oauth` listener that validates access tokens. Its `networkPolicy` applies, and its certificate unless `console.listener` is set.
+                        description: The `oauth` listener that validates tokens. Its `networkPolicy` applies, and its certificate unless `console.listener` is set.
                         maxLength: 15
                         minLength: 1
                         type: string
+                      parameters:
+                        additionalProperties:
+                          maxLength: 255
+                          pattern: ^[-A-Za-z0-9._~%/:@=+* ]+$
+                          type: string
+                        description: Further parameters of the sign-in request, such as `audience` or `access_type`.
+                        maxProperties: 16
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a parameter's name can have up to 63 letters, digits, '-', '.' and '_'
+                          rule: self.all(k, k.matches('^[-A-Za-z0-9._]{1,63}$'))
+                        - message: 'remove the reserved parameters: client_id, code_challenge, code_challenge_method, max_age, nonce, redirect_uri, request, request_uri, response_mode, response_type, scope, state'
+                          rule: '![''client_id'',''code_challenge'',''code_challenge_method'',''max_age'',''nonce'',''redirect_uri'',''request'',''request_uri'',''response_mode'',''response_type'',''scope'',''state''].exists(k, k in self)'
                       scopes:
                         description: The scopes to request. Defaults to `openid`.
                         items:
@@ -298,6 +317,13 @@ spec:
                           type: string
                         maxItems: 16
                         type: array
+                      userInfoUrl:
+                        description: Allows the provider's `userinfo_endpoint` if it is not on the issuer's host and port. With `id-token`, brokers request it when a token lacks a claim.
+                        maxLength: 512
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'must be an https:// URL without credentials or a fragment: percent-encode special characters'
+                          rule: self.matches('^https://[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?(:([1-5]?[0-9]{1,4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-A-Za-z0-9._~%/:@=&?+]*)?$')
                     required:
                     - clientId
                     - listener

@@ -1,11 +1,14 @@
 //! The web console that the brokers serve.
 
+use std::collections::BTreeMap;
+
+use barnabas_metadata::config::OIDC_RESERVED_PARAMETERS;
 use kube::KubeSchema;
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::listener::{Listener, ListenerAuthenticationType};
+use super::listener::{Listener, ListenerAuthenticationType, https_url};
 use crate::pod::OBJECT_NAME;
 
 /// The host becomes a name in the brokers' certificate.
@@ -60,7 +63,7 @@ pub struct Console {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConsoleOidc {
-    /// The `oauth` listener that validates access tokens. Its `networkPolicy` applies, and its
+    /// The `oauth` listener that validates tokens. Its `networkPolicy` applies, and its
     /// certificate unless `console.listener` is set.
     #[schemars(length(min = 1, max = 15))]
     pub listener: String,
@@ -80,6 +83,32 @@ pub struct ConsoleOidc {
         inner(length(max = 255), regex(pattern = r"^[-A-Za-z0-9._~%/:@=+]+$"))
     )]
     pub scopes: Vec<String>,
+
+    /// Further parameters of the sign-in request, such as `audience` or `access_type`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(schema_with = "parameters")]
+    pub parameters: BTreeMap<String, String>,
+
+    /// The token that identifies a user. With `id-token`, access tokens may be opaque, and the
+    /// listener's audience does not apply. Defaults to `access-token`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<ConsoleIdentity>,
+
+    /// Allows the provider's `userinfo_endpoint` if it is not on the issuer's host and port. With
+    /// `id-token`, brokers request it when a token lacks a claim.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "https_url")]
+    pub user_info_url: Option<String>,
+}
+
+/// The token that identifies a console user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConsoleIdentity {
+    /// The access token, which the listener must accept.
+    AccessToken,
+    /// The ID token, with the listener's issuer and claim names.
+    IdToken,
 }
 
 /// A key of a Secret in the cluster's namespace.
@@ -161,6 +190,24 @@ impl Console {
         console.actions.dedup();
         console
     }
+}
+
+/// The broker config separates parameters with commas, and rejects the reserved ones at startup.
+fn parameters(_: &mut SchemaGenerator) -> Schema {
+    let reserved = OIDC_RESERVED_PARAMETERS.join(", ");
+    json_schema!({
+        "type": "object",
+        "maxProperties": 16,
+        "additionalProperties":
+            {"type": "string", "maxLength": 255, "pattern": "^[-A-Za-z0-9._~%/:@=+* ]+$"},
+        "x-kubernetes-validations": [{
+            "rule": "self.all(k, k.matches('^[-A-Za-z0-9._]{1,63}$'))",
+            "message": "a parameter's name can have up to 63 letters, digits, '-', '.' and '_'",
+        }, {
+            "rule": format!("!['{}'].exists(k, k in self)", OIDC_RESERVED_PARAMETERS.join("','")),
+            "message": format!("remove the reserved parameters: {reserved}"),
+        }],
+    })
 }
 
 /// The rules of a KafkaCluster's spec for the listeners that the console names.

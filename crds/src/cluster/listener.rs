@@ -8,6 +8,7 @@ mod rules;
 pub use authentication::{ListenerAuthentication, ListenerAuthenticationType};
 pub use external::{ListenerBootstrap, NODE_ID_PLACEHOLDER};
 pub use oauth::ListenerOauth;
+pub(super) use oauth::https_url;
 pub(crate) use rules::declare_listener_rules;
 
 use std::collections::BTreeMap;

@@ -319,9 +319,11 @@ impl Spec {
         self.listeners.iter().find(|it| it.name == oidc.listener)
     }
 
-    /// The token endpoint that the console may use, even outside the issuer's origin.
-    pub(crate) fn console_token_url(&self) -> Option<&str> {
-        self.console_oauth_listener()?.oauth()?.token_url.as_deref()
+    /// The provider's endpoints that the console may use, even outside the issuer's origin.
+    pub(crate) fn console_urls(&self) -> impl Iterator<Item = &str> {
+        let token = self.console_oauth_listener().and_then(|it| it.oauth()?.token_url.as_deref());
+        let user_info = self.console().and_then(|it| it.oidc.as_ref()?.user_info_url.as_deref());
+        token.into_iter().chain(user_info)
     }
 
     /// Leaves the console out, for brokers that may fail to start with its configs.

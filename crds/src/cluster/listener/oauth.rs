@@ -90,7 +90,7 @@ impl ListenerOauth {
     }
 }
 
-fn https_url(_: &mut SchemaGenerator) -> Schema {
+pub(crate) fn https_url(_: &mut SchemaGenerator) -> Schema {
     let message = "must be an https:// URL without credentials or a fragment: percent-encode \
                    special characters";
     matching(HTTPS_URL, message)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_crds::cluster::{ClientSecretRef, Console, ConsoleOidc};
+use barnabas_crds::cluster::{ClientSecretRef, Console, ConsoleIdentity, ConsoleOidc};
 use barnabas_security::sasl::{Secret, random_text};
 use serde_json::json;
 
@@ -30,6 +30,9 @@ pub(super) fn properties(spec: &Spec, console: &Console) -> BTreeMap<String, Str
     let actions: Vec<&str> = console.actions.iter().map(|it| it.name()).collect();
     let timeout_ms = console.session_timeout_minutes.map(|it| i64::from(it) * 60_000);
     let secret_file = client_secret(spec).map(|(_, entry)| format!("{MOUNT}/{entry}"));
+    let parameters = oidc.iter().flat_map(|it| &it.parameters);
+    let parameters = Vec::from_iter(parameters.map(|(name, value)| format!("{name}={value}")));
+    let uses_id_token = oidc.is_some_and(|it| it.identity == Some(ConsoleIdentity::IdToken));
     let all = [
         ("console.kubernetes.cluster", Some(format!("{}/{}", spec.namespace, spec.name))),
         ("console.session.key.file", Some(format!("{MOUNT}/{SESSION_KEY}"))),
@@ -41,6 +44,8 @@ pub(super) fn properties(spec: &Spec, console: &Console) -> BTreeMap<String, Str
         ("console.oidc.client.id", oidc.map(|it| it.client_id.clone())),
         ("console.oidc.client.secret.file", secret_file),
         ("console.oidc.scopes", oidc.map(|it| it.scopes.join(","))),
+        ("console.oidc.authorization.parameters", Some(parameters.join(","))),
+        ("console.oidc.identity", uses_id_token.then(|| "id-token".to_owned())),
     ];
     all.into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value.filter(|it| !it.is_empty())?)))

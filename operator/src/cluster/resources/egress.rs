@@ -139,7 +139,7 @@ fn endpoints(spec: &Spec) -> BTreeSet<(String, i32)> {
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))
         .filter_map(|(_, value)| endpoint(&value))
-        .chain(spec.console_token_url().and_then(endpoint))
+        .chain(spec.console_urls().filter_map(endpoint))
         .collect()
 }
 

@@ -43,7 +43,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
         text.extend(api.console.as_ref().map(|console| json!(console).to_string()));
     }
-    text.extend(target.console_token_url().filter(|_| pool.broker));
+    text.extend(target.console_urls().filter(|_| pool.broker));
     // This JSON is persisted, so its names are stable.
     text.extend(target.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));

@@ -129,7 +129,7 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
         }
     }
     let urls: BTreeSet<&str> =
-        target.listeners.iter().filter_map(jwks_url).chain(target.console_token_url()).collect();
+        target.listeners.iter().filter_map(jwks_url).chain(target.console_urls()).collect();
     if pool.broker && !urls.is_empty() {
         set(ALLOWED_URLS.to_owned(), Vec::from_iter(urls).join(","));
     }

@@ -9,6 +9,7 @@ use crate::reason::Reason;
 pub(crate) const PASSWORDS: &str = "{listener: scram}";
 pub(crate) const BOTH: &str = "{listener: scram, url: 'https://kafka.test:443/', \
     sessionTimeoutMinutes: 2, oidc: {listener: my-sso, clientId: web, scopes: [openid, kafka], \
+    identity: id-token, parameters: {audience: kafka, prompt: consent}, \
     clientSecret: {name: web, key: secret}}}";
 const LISTENERS: &str = "[{name: scram, port: 9093, tls: true, networkPolicy: [shop, ingress], \
     authentication: {type: scram-sha-512}}, \
@@ -37,12 +38,16 @@ fn renders_configs() {
         "console.oauth.listener=MY_SSO",
         "console.url=https://kafka.test",
         "console.oidc.scopes=openid,kafka",
+        "console.oidc.identity=id-token",
+        "console.oidc.authorization.parameters=audience=kafka,prompt=consent",
         "console.session.timeout.ms=120000",
         "console.kubernetes.cluster=kafka/events",
     ] {
         assert!(both.lines().any(|it| it == line), "{line}: {both}");
     }
     assert!(both.contains("allowed.urls=https://id.test/keys,https://token.test/\n"));
+    let user_info = BOTH.replace("identity:", "userInfoUrl: 'https://user.test/me', identity:");
+    assert!(config(&user_info).contains(",https://token.test/,https://user.test/me\n"));
     assert!(config(&BOTH.replace("listener: scram, ", "")).contains("=MY_SSO://:8083"));
     let actions = config("{listener: scram, actions: [create-topic, produce, produce]}");
     assert!(actions.contains("console.actions=produce,create-topic\n"));
