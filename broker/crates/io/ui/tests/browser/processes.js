@@ -115,3 +115,13 @@ export function writeProperties(name, properties) {
   writeFileSync(path, Object.entries(properties).map((entry) => `${entry.join("=")}\n`).join(""));
   return path;
 }
+
+/** Starts `barnabas-broker dev` with a schema registry. */
+export async function startWithRegistry(port, pagePort, registryPort) {
+  await start(BROKER, [
+    "dev", "--port", port, "--page-port", pagePort, "--dir", `${directory}/dev`,
+    "--registry", "--registry-port", registryPort, "--rest-port", 0,
+  ], /Stop with/);
+  const [bootstrap, registry] = [`127.0.0.1:${port}`, `http://127.0.0.1:${registryPort}`];
+  return { bootstrap, registry, cli: cliFor(bootstrap, "--registry", registry) };
+}

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { after, test } from "node:test";
 
 import { audit, closeBrowser, follow, see, visit, withPage } from "./page.js";
-import { BROKER, cliFor, directory, freePorts, start, startUi, stopAll } from "./processes.js";
+import { freePorts, start, startUi, startWithRegistry, stopAll } from "./processes.js";
 
 const STATUS = "[role=status]";
 const ROW = "tr.line-row";
@@ -15,12 +15,7 @@ const timeOf = (id) => START_MS + id * 60_000;
 const START_MS = Math.floor(Date.now() / 60_000 - 60 - ORDERS) * 60_000;
 
 const [port, pagePort, registryPort] = await freePorts(3);
-await start(BROKER, [
-  "dev", "--port", port, "--page-port", pagePort, "--dir", `${directory}/dev`,
-  "--registry", "--registry-port", registryPort, "--rest-port", 0,
-], /Stop with/);
-const [bootstrap, registry] = [`127.0.0.1:${port}`, `http://127.0.0.1:${registryPort}`];
-const cli = cliFor(bootstrap, "--registry", registry);
+const { bootstrap, registry, cli } = await startWithRegistry(port, pagePort, registryPort);
 const actions = ["--actions", "produce,resend,reset-offsets"];
 const { match: url } = await startUi("-b", bootstrap, "--registry", registry, ...actions);
 

@@ -4,19 +4,14 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
 import { MARKUP, audit, closeBrowser, follow, see, visit, withPage } from "./page.js";
-import { BROKER, cliFor, directory, freePorts, start, startUi, stopAll } from "./processes.js";
+import { freePorts, startUi, startWithRegistry, stopAll } from "./processes.js";
 
 /** Too large for a JavaScript number. */
 const AMOUNT = "9007199254740993";
 const SCRIPT = "<script>0</script>";
 
 const [port, pagePort, registryPort, closedPort] = await freePorts(4);
-await start(BROKER, [
-  "dev", "--port", port, "--page-port", pagePort, "--dir", `${directory}/dev`,
-  "--registry", "--registry-port", registryPort, "--rest-port", 0,
-], /Stop with/);
-const [bootstrap, registry] = [`127.0.0.1:${port}`, `http://127.0.0.1:${registryPort}`];
-const cli = cliFor(bootstrap, "--registry", registry);
+const { bootstrap, registry, cli } = await startWithRegistry(port, pagePort, registryPort);
 const record = (name, ...fields) => JSON.stringify({ type: "record", name, doc: SCRIPT, fields });
 const total = { name: "total", type: "Money" };
 
