@@ -1,6 +1,7 @@
 //! `barnabas acl`.
 
 mod binding;
+pub(crate) mod items;
 pub(crate) mod pattern;
 
 pub(crate) use self::binding::{Acl, Filter};
@@ -230,7 +231,7 @@ async fn check_host(cluster: &Cluster, host: &str) -> Result<()> {
     Ok(())
 }
 
-async fn supports_ranges(cluster: &Cluster) -> Result<bool> {
+pub(crate) async fn supports_ranges(cluster: &Cluster) -> Result<bool> {
     let version = MetadataVersion::at_most(feature::level(cluster, METADATA_VERSION).await?);
     Ok(version.is_some_and(MetadataVersion::supports_cidr_acls))
 }

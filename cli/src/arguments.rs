@@ -12,6 +12,7 @@ use crate::consume::Consume;
 use crate::feature::FeatureCommand;
 use crate::forward::Forward;
 use crate::group::GroupCommand;
+use crate::import::ImportKafka;
 use crate::link::LinkCommand;
 use crate::mirror::MirrorCommand;
 use crate::nodes::{Drain, Restart, Uncordon};
@@ -138,6 +139,13 @@ pub(crate) enum Command {
     Plan(Plan),
     /// Approve the plan of a KafkaCluster that requires manual approval.
     Approve(Approve),
+    /// Import the ACLs, users, quotas, topics and group configs of another Kafka cluster.
+    ///
+    /// Adds what is missing to a standalone cluster, or prints resources with --yaml. Nothing is
+    /// changed or removed, so you can repeat the command. It fails before any change if a Deny ACL
+    /// cannot be imported, or the target would allow more than the source. What is left out is
+    /// listed on stderr. To copy the records, create a link afterwards.
+    ImportKafka(ImportKafka),
     /// Convert Strimzi resources to Barnabas resources.
     ///
     /// Reads a Kafka resource and its KafkaNodePools, KafkaTopics and KafkaUsers, and any

@@ -43,6 +43,7 @@ mod error;
 mod feature;
 mod forward;
 mod group;
+mod import;
 mod input;
 mod interrupt;
 mod kafka_tools;
@@ -225,6 +226,9 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         }
         Command::Plan(command) => Box::pin(plan::run(&arguments.connection, command)).await,
         Command::Approve(command) => Box::pin(plan::approve(&arguments.connection, command)).await,
+        Command::ImportKafka(it) => {
+            Box::pin(import::run(&arguments.connection, it, arguments.output)).await
+        }
         Command::ImportStrimzi(import) => {
             Box::pin(strimzi::run(&arguments.connection, import)).await
         }

@@ -132,7 +132,7 @@ fn entity(components: &[Component]) -> Result<Entity> {
     Ok(entity)
 }
 
-fn name(entity: &Entity) -> String {
+pub(crate) fn name(entity: &Entity) -> String {
     arguments(entity).join(" ")
 }
 

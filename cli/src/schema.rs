@@ -7,7 +7,7 @@ mod delete;
 mod file;
 mod inventory;
 mod preflight;
-mod progress;
+pub(crate) mod progress;
 mod read;
 mod settings;
 mod submission;

@@ -10,17 +10,17 @@
 
 mod advice;
 mod cluster;
-mod configs;
+pub(crate) mod configs;
 mod connect;
 mod external;
 mod link;
 mod listeners;
 mod live;
 mod metadata;
-mod names;
+pub(crate) mod names;
 mod numbers;
 mod oauth;
-mod object;
+pub(crate) mod object;
 mod per_broker;
 mod pools;
 mod selectors;

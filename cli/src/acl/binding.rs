@@ -14,7 +14,7 @@ use crate::undo::Undo;
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Acl {
     pub principal: String,
     pub on: Pattern,
@@ -56,11 +56,11 @@ impl Acl {
         }
     }
 
-    pub(super) fn permission(&self) -> &'static str {
+    pub(crate) fn permission(&self) -> &'static str {
         if self.is_deny { "deny" } else { "allow" }
     }
 
-    pub(super) fn creation(&self) -> AclCreation {
+    pub(crate) fn creation(&self) -> AclCreation {
         AclCreation {
             resource_type: self.on.resource_type,
             resource_name: self.on.name.clone(),

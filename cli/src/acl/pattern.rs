@@ -13,7 +13,7 @@ const CLUSTER: i8 = 4;
 const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// Resource types and their protocol codes.
-const RESOURCES: [(&str, i8); 6] = [
+pub(super) const RESOURCES: [(&str, i8); 6] = [
     ("topic", 2),
     ("group", 3),
     ("cluster", CLUSTER),
@@ -41,7 +41,7 @@ pub(super) const OPERATIONS: [(&str, i8); 14] = [
 ];
 
 /// A literal or prefixed resource pattern.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Pattern {
     pub resource_type: i8,
     pub name: String,

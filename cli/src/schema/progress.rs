@@ -9,11 +9,11 @@ use crate::error::Result;
 use crate::text::print_note;
 
 /// Concurrent read requests.
-pub(super) const READS: usize = 8;
+pub(crate) const READS: usize = 8;
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs `steps`, `concurrency` at a time, until one fails. The results are in order.
-pub(super) async fn run_all<T>(
+pub(crate) async fn run_all<T>(
     label: &'static str,
     concurrency: usize,
     steps: impl ExactSizeIterator<Item = impl Future<Output = Result<T>>>,

@@ -19,7 +19,7 @@ const CIPHER_SUITES: &str = "ssl.cipher.suites";
 const SEGMENT_MIN: i64 = 1 << 20;
 
 /// Converts the configs at `path` that are in `supported`, and reports the others.
-pub(super) fn configs(object: &mut Object, path: &str, supported: &[(&str, ValueType)]) -> Value {
+pub(crate) fn configs(object: &mut Object, path: &str, supported: &[(&str, ValueType)]) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
     let mut converted = Map::new();
     for (name, value) in given {

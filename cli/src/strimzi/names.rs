@@ -24,7 +24,7 @@ pub(super) fn shorten(name: &str, max_len: usize) -> String {
 }
 
 /// Converts any name to a DNS label of at most `max_len` characters.
-pub(super) fn label(name: &str, max_len: usize) -> String {
+pub(crate) fn label(name: &str, max_len: usize) -> String {
     let plain = name.to_ascii_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
     shorten(plain.trim_matches('-'), max_len)
 }

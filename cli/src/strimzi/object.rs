@@ -23,11 +23,11 @@ const GENERATED: [&str; 9] = [
 
 /// Notes for the user: maps a kind and a message to the names of the affected resources.
 #[derive(Default)]
-pub(super) struct Notes(BTreeMap<(String, String), Vec<String>>);
+pub(crate) struct Notes(BTreeMap<(String, String), Vec<String>>);
 
 impl Notes {
     /// Adds a note about a resource, or a general note if `kind` is empty.
-    pub(super) fn add(&mut self, kind: &str, name: &str, text: &str) {
+    pub(crate) fn add(&mut self, kind: &str, name: &str, text: &str) {
         let names = self.0.entry((kind.to_owned(), text.to_owned())).or_default();
         // A resource can get the same note repeatedly, for example once per volume.
         if names.last().is_none_or(|last| last != name) {
@@ -36,7 +36,7 @@ impl Notes {
     }
 
     /// Renders one line per note.
-    pub(super) fn lines(self) -> Vec<String> {
+    pub(crate) fn lines(self) -> Vec<String> {
         let line = |((kind, text), names): ((String, String), Vec<String>)| {
             if kind.is_empty() { text } else { format!("{kind} {}: {text}", names.join(", ")) }
         };
@@ -45,7 +45,7 @@ impl Notes {
 }
 
 /// A Strimzi resource whose fields are addressed by JSON pointer.
-pub(super) struct Object {
+pub(crate) struct Object {
     pub version: String,
     pub kind: String,
     pub name: String,
@@ -58,7 +58,7 @@ pub(super) struct Object {
 }
 
 impl Object {
-    pub(super) fn read(mut fields: Value) -> Self {
+    pub(crate) fn read(mut fields: Value) -> Self {
         numbers::normalize(&mut fields);
         let mut taken = |path: &str| match fields.pointer_mut(path).map(Value::take) {
             Some(Value::String(text)) => text,
@@ -151,7 +151,7 @@ impl Object {
     }
 
     /// Emits the notes and reports all remaining fields.
-    pub(super) fn finish(self, notes: &mut Notes) {
+    pub(crate) fn finish(self, notes: &mut Notes) {
         let is_connect = self.is_connect();
         let mut texts = self.notes;
         report_remaining(&self.fields, "", is_connect, &mut texts);
@@ -162,7 +162,7 @@ impl Object {
 }
 
 /// Sets a field unless `value` is null.
-pub(super) fn put(object: &mut Value, name: &str, value: Value) {
+pub(crate) fn put(object: &mut Value, name: &str, value: Value) {
     if !value.is_null() {
         object[name] = value;
     }

@@ -6,25 +6,8 @@ use serde_json::{Value, json};
 use super::metadata;
 use super::names::cluster_name;
 use super::object::{Object, put};
+use crate::acl::items::{KINDS, Rule, items};
 
-/// ACL resource types: Strimzi's type, Barnabas's shorthand field, Barnabas's type, and the
-/// supported operations.
-const KINDS: [(&str, &str, &str, &str); 4] = [
-    (
-        "topic",
-        "topics",
-        "Topic",
-        "All Read Write Create Delete Alter Describe DescribeConfigs AlterConfigs",
-    ),
-    ("group", "groups", "Group", "All Read Delete Describe DescribeConfigs AlterConfigs"),
-    ("transactionalId", "transactionalIds", "TransactionalId", "All Write Describe"),
-    (
-        "cluster",
-        "",
-        "Cluster",
-        "All Create Alter Describe DescribeConfigs AlterConfigs IdempotentWrite",
-    ),
-];
 /// Label and annotation prefixes that the operator reserves on Secrets.
 const RESERVED: [&str; 2] = ["app.kubernetes.io/managed-by", "kafka.barnabas.dev/"];
 /// Quota fields and their maximum values.
@@ -34,19 +17,6 @@ const QUOTAS: [(&str, i64); 4] = [
     ("requestPercentage", 1_000_000),
     ("controllerMutationRate", 1_000_000),
 ];
-/// Maximum number of items in `acls`, and of names per item.
-const ITEMS_MAX: usize = 64;
-/// Maximum number of Kafka ACLs per user: one for each name and operation.
-const ACLS_MAX: usize = 1000;
-
-/// An item of `acls` for one resource type.
-struct AclItem {
-    /// The item without its names.
-    acl: Value,
-    /// The shorthand field for `names`. Empty if `acl` uses `resource`.
-    field: &'static str,
-    names: Vec<String>,
-}
 
 /// Returns the principal in Strimzi: the certificate subject for mTLS, otherwise the user name.
 pub(super) fn principal(user: &Object) -> String {
@@ -147,39 +117,14 @@ fn authentication(user: &mut Object, oauth_provider: Option<&str>) -> Value {
 }
 
 fn acls(user: &mut Object) -> Result<Value, String> {
-    let mut rules: Vec<AclItem> = Vec::new();
-    for index in 0..user.count("/spec/authorization/acls") {
-        let Some(rule) = rule(user, &format!("/spec/authorization/acls/{index}")) else { continue };
-        let existing = rules.iter_mut().find(|other| {
-            let has_capacity = other.names.len() < ITEMS_MAX && !rule.field.is_empty();
-            has_capacity && other.field == rule.field && other.acl == rule.acl
-        });
-        match existing {
-            Some(existing) => {
-                let new = rule.names.into_iter().filter(|name| !existing.names.contains(name));
-                let new: Vec<String> = new.collect();
-                existing.names.extend(new);
-            }
-            None => rules.push(rule),
-        }
-    }
-    let operations = |rule: &AclItem| rule.acl["operations"].as_array().map_or(0, Vec::len);
-    let count: usize = rules.iter().map(|rule| operations(rule) * rule.names.len().max(1)).sum();
-    if rules.len() > ITEMS_MAX || count > ACLS_MAX {
-        return Err("exceeds the ACL limit of a KafkaUser: use prefixes in the input".to_owned());
-    }
-    let acls = rules.into_iter().map(|AclItem { mut acl, field, names }| {
-        if !field.is_empty() {
-            acl[field] = json!(names);
-        }
-        acl
-    });
-    let acls: Vec<Value> = acls.collect();
-    Ok(if acls.is_empty() { Value::Null } else { Value::Array(acls) })
+    let indexes = 0..user.count("/spec/authorization/acls");
+    let rules = indexes.filter_map(|at| rule(user, &format!("/spec/authorization/acls/{at}")));
+    items(rules.collect())
+        .ok_or_else(|| "exceeds the ACL limit of a KafkaUser: use prefixes in the input".to_owned())
 }
 
 /// Converts one ACL. Returns `None` if it is invalid or has no effect.
-fn rule(user: &mut Object, at: &str) -> Option<AclItem> {
+fn rule(user: &mut Object, at: &str) -> Option<Rule> {
     let kind = user.take_string(&format!("{at}/resource/type")).unwrap_or_default();
     let name = user.take_string(&format!("{at}/resource/name"));
     let is_prefix =
@@ -220,19 +165,6 @@ fn rule(user: &mut Object, at: &str) -> Option<AclItem> {
     if operations.is_empty() {
         return None;
     }
-    let mut acl = json!({"operations": operations});
-    put(&mut acl, "host", json!(host));
-    if is_denied {
-        acl["permission"] = json!("Deny");
-    }
-    if !field.is_empty() && (name == "*" && !is_prefix || !name.contains('*')) {
-        let name = if is_prefix { name + "*" } else { name };
-        return Some(AclItem { acl, field, names: vec![name] });
-    }
-    acl["resource"] = json!({"type": resource_type});
-    if !field.is_empty() {
-        acl["resource"]["name"] = json!(name);
-        acl["resource"]["pattern"] = json!(if is_prefix { "Prefixed" } else { "Literal" });
-    }
-    Some(AclItem { acl, field: "", names: Vec::new() })
+    let resource_type = resource_type.to_owned();
+    Some(Rule { resource_type, name, is_prefix, operations, host, is_denied })
 }
