@@ -2,6 +2,7 @@
 
 pub mod consumers;
 pub mod flink;
+pub mod import;
 pub mod producers;
 pub mod readers;
 pub mod recovery;

@@ -42,6 +42,9 @@ pub fn run(cli: &Path, broker: &Path, release: &str) -> Result<()> {
 fn migrate(source: &Cluster, target: &Target) -> Result<()> {
     source.await_brokers(2, TIMEOUT)?;
     source.create_topic_with_replicas(TOPIC, PARTITIONS, 1, &[])?;
+    let import =
+        format!("import-kafka --dry-run --source-bootstrap {}", source.bootstrap().join(","));
+    ensure!(target.cli(&import)?.contains(TOPIC), "import-kafka does not find {TOPIC}");
     let selection = ["--topic", "shop.*", "--group", "shop.*"];
     for round in 0..3 {
         move_leaders(source)?;

@@ -61,7 +61,11 @@ impl Target {
             Ok(())
         })?;
         cluster.await_brokers(brokers, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
-        Ok(Self { cluster, cli: cli.to_owned() })
+        Ok(Self::new(cli, cluster))
+    }
+
+    pub(super) fn new(cli: &Path, cluster: Cluster) -> Self {
+        Self { cluster, cli: cli.to_owned() }
     }
 
     pub(super) fn address(&self) -> String {
@@ -143,7 +147,7 @@ impl Target {
         self.cluster.with_log_tails(&Failure::new(format!("{error}\n{status}")))
     }
 
-    fn command(&self) -> Command {
+    pub(super) fn command(&self) -> Command {
         let mut command = Command::new(&self.cli);
         command.args(["--bootstrap", &self.address()]);
         command

@@ -119,6 +119,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "link-producers",
             "link-kafka-2",
             "link-kafka-3",
+            "link-import",
             "link-flink",
             "link-streams",
         ])],

@@ -125,6 +125,9 @@ pub(super) const ALL: &[Stage] = &[
     stage("link-kafka-3", "Consumers move from Kafka 3.9 with ZooKeeper", || {
         with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-3"))
     }),
+    stage("link-import", "Access is the same after import-kafka and a link", || {
+        links::import::run(&artifacts::cli()?, &artifacts::broker()?)
+    }),
     stage("link-flink", "A Flink job moves with a savepoint", || with_cli(links::flink::run)),
     stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", || {
         alone("cluster-link")
