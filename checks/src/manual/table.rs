@@ -188,6 +188,8 @@ const OPERATIONS: Section = &[
     (
         "docs/data/from-kafka.md",
         &[
+            ("imported.yaml", TWO_CLUSTERS),
+            ("--passwords", TWO_CLUSTERS),
             ("barnabas-broker preflight", Skipped("the stage `rolling-replacement` runs it")),
             (
                 "barnabas-broker run",
