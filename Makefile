@@ -107,10 +107,11 @@ REGISTRY := ghcr.io/$(shell echo '$(GHCR)' | tr A-Z a-z)
 endif
 
 .PHONY: release
-release: musl ## Build and verify a release (REGISTRY=HOST/PATH; ARM64=0; MACOS=0; FILES_ONLY=1)
+release: musl ## Build and verify a release (REGISTRY=HOST/PATH; ARM64=0; MACOS=0; PGO=1; FILES_ONLY=1)
 	@$(E2E) release $(if $(REGISTRY),--registry '$(REGISTRY)') \
 		$(if $(filter 0,$(ARM64)),,--arm64) \
 		$(if $(filter 0,$(MACOS)),,--macos) \
+		$(if $(filter 1,$(PGO)),--pgo) \
 		$(if $(FILES_ONLY),--files-only)
 
 .PHONY: check-tag publish advisories

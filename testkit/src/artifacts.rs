@@ -247,6 +247,19 @@ pub fn release<const N: usize>(
     architecture: Architecture,
     names: [&str; N],
 ) -> Result<[PathBuf; N]> {
+    release_with(architecture, names, &[])
+}
+
+/// Like [`release`], with more flags for the compiler.
+///
+/// # Errors
+///
+/// Fails if the build fails.
+pub fn release_with<const N: usize>(
+    architecture: Architecture,
+    names: [&str; N],
+    flags: &[String],
+) -> Result<[PathBuf; N]> {
     prepare(architecture)?;
     let triple = architecture.target();
     let (mut build, link) = match architecture {
@@ -258,7 +271,7 @@ pub fn release<const N: usize>(
         Architecture::Arm64 => (in_repository(zig::cargo_build()?), Vec::new()),
     };
     build.args(["--release", "--locked"]).args(names.iter().flat_map(|name| ["--bin", name]));
-    compile_release(&mut build, triple, &link)?;
+    compile_release(&mut build, triple, &[&link, flags].concat())?;
     Ok(names.map(|name| target().join(triple).join("release").join(name)))
 }
 
@@ -288,10 +301,10 @@ fn macos_link() -> Result<Vec<String>> {
     Ok(MACOS_LINK.map(str::to_owned).into_iter().chain(dirs).collect())
 }
 
-fn compile_release(cargo: &mut Command, triple: &str, link: &[String]) -> Result<()> {
+fn compile_release(cargo: &mut Command, triple: &str, flags: &[String]) -> Result<()> {
     // Symbols are an eighth of the binary, and panic locations do not need them.
     cargo.env("CARGO_PROFILE_RELEASE_STRIP", "symbols");
-    let flags = [&remap_path_flags(), link].concat();
+    let flags = [&remap_path_flags(), flags].concat();
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     process::run(cargo.args(["--target", triple]))
 }

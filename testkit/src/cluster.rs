@@ -21,7 +21,7 @@ use crate::usage;
 use tunnel::Tunnel;
 
 pub use certificates::{Ca, Certificates};
-pub use node::Node;
+pub use node::{Node, PROFILE_FILE};
 pub use state::{Partition, Quorum};
 
 /// Cluster startup timeout.

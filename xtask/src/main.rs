@@ -52,6 +52,9 @@ enum Command {
         /// Also build the CLI for macOS. Downloads a cross-compiler.
         #[arg(long)]
         macos: bool,
+        /// Optimize the x86-64 binaries with a profile of the benchmarks. Builds the broker twice.
+        #[arg(long)]
+        pgo: bool,
         /// Skip verification, which needs root.
         #[arg(long)]
         files_only: bool,
@@ -300,8 +303,8 @@ fn run(command: Command) -> Result<()> {
         Command::Tools(arguments) => tools(&arguments),
         Command::Frameworks(arguments) => frameworks(&arguments),
         Command::Load(arguments) => load(&arguments),
-        Command::Release { registry, arm64, macos, files_only } => {
-            build_release(&registry, arm64, macos, files_only)
+        Command::Release { registry, arm64, macos, pgo, files_only } => {
+            build_release(&registry, arm64, macos, pgo, files_only)
         }
         Command::Test { stages, report } => ci::test(&stages, report.as_deref()),
         Command::Qualify { shards } => ci::qualify(&shards),
@@ -319,13 +322,19 @@ fn run(command: Command) -> Result<()> {
     }
 }
 
-fn build_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> Result<()> {
+fn build_release(
+    registry: &str,
+    arm64: bool,
+    macos: bool,
+    pgo: bool,
+    files_only: bool,
+) -> Result<()> {
     if !files_only {
         // Fail before the long build.
         verify::check().context("cannot verify the release (FILES_ONLY=1 skips verification)")?;
     }
     let both = [Architecture::Amd64, Architecture::Arm64];
-    let dir = release::make(registry, if arm64 { &both[..] } else { &both[..1] }, macos)?;
+    let dir = release::make(registry, if arm64 { &both[..] } else { &both[..1] }, macos, pgo)?;
     if !files_only {
         let what = format!("verify the release in {}", dir.display());
         step(&what, || verify::run(&dir))?;

@@ -2,6 +2,7 @@
 
 mod emulation;
 mod mach_o;
+mod pgo;
 pub(crate) mod verify;
 
 use std::fs;
@@ -25,6 +26,7 @@ pub(crate) fn make(
     registry: &str,
     architectures: &[Architecture],
     has_macos: bool,
+    has_pgo: bool,
 ) -> Result<PathBuf> {
     ensure!(
         is_registry(registry),
@@ -36,8 +38,11 @@ pub(crate) fn make(
     if has_macos {
         architectures.iter().try_for_each(|it| artifacts::prepare_macos(*it)).context(NO_MACOS)?;
     }
-    let build =
-        |it: &Architecture| build_binaries(*it, has_macos).context(format!("for {}", it.name()));
+    let profile = Vec::from_iter(has_pgo.then(pgo::train).transpose()?);
+    let build = |it: &Architecture| {
+        let flags = if *it == Architecture::Amd64 { &profile[..] } else { &[] };
+        build_binaries(*it, flags, has_macos).context(format!("for {}", it.name()))
+    };
     let binaries = architectures.iter().map(build);
     let binaries = binaries.collect::<Result<Vec<_>>>()?;
     let dir = artifacts::target().join("dist").join(VERSION);
@@ -45,9 +50,14 @@ pub(crate) fn make(
     Ok(dir)
 }
 
-fn build_binaries(architecture: Architecture, has_macos: bool) -> Result<ReleaseBinaries> {
+fn build_binaries(
+    architecture: Architecture,
+    flags: &[String],
+    has_macos: bool,
+) -> Result<ReleaseBinaries> {
     let [broker, operator, cli] = step(&format!("build for {}", architecture.name()), || {
-        artifacts::release(architecture, ["barnabas-broker", "barnabas-operator", "barnabas"])
+        let names = ["barnabas-broker", "barnabas-operator", "barnabas"];
+        artifacts::release_with(architecture, names, flags)
     })?;
     Ok(ReleaseBinaries {
         architecture,
@@ -98,9 +108,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn release_includes_arm64_and_macos_by_default() -> Result<()> {
-        for (variable, option) in [("ARM64", "--arm64"), ("MACOS", "--macos")] {
-            for (value, is_expected) in [(None, true), (Some(1), true), (Some(0), false)] {
+    fn release_includes_arm64_and_macos_but_not_pgo_by_default() -> Result<()> {
+        let options =
+            [("ARM64", "--arm64", true), ("MACOS", "--macos", true), ("PGO", "--pgo", false)];
+        for (variable, option, default) in options {
+            for (value, is_expected) in [(None, default), (Some(1), true), (Some(0), false)] {
                 let assignment = value.map(|value| format!("{variable}={value}"));
                 let mut make = Command::new("make");
                 // A parent make would pass down its flags and variables.

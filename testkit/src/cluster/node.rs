@@ -18,6 +18,8 @@ use crate::zookeeper::ZooKeeper;
 use crate::{clients, ports, process};
 
 /// Shutdown timeout after SIGTERM.
+/// The environment variable that tells an instrumented broker where to write its profile.
+pub const PROFILE_FILE: &str = "LLVM_PROFILE_FILE";
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// The default log filter, plus rejected connections and certificate reloads.
@@ -473,6 +475,12 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
+        // An instrumented broker writes its profile as it exits.
+        if std::env::var_os(PROFILE_FILE).is_some()
+            && let Err(error) = self.terminate()
+        {
+            println!("node {} wrote no profile: {error}", self.id);
+        }
         self.kill();
     }
 }
