@@ -94,6 +94,9 @@ pub(crate) struct RunArguments {
     /// cluster are rejected.
     #[arg(long, value_name = "ID")]
     pub(crate) cluster_id: Option<String>,
+    /// Format no log directory that has the data of another node beside it.
+    #[arg(long)]
+    pub(crate) exclusive_volume: bool,
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
     /// When formatting, use the feature levels of this Apache Kafka release, such as 4.3. Defaults

@@ -67,6 +67,13 @@ pub enum StartError {
     )]
     NotFormatted(PathBuf),
     #[error(
+        "{} is not formatted, and {} on the same volume has the data of node {node}: attach this \
+         node's own volume",
+        dir.display(),
+        other.display()
+    )]
+    SharedVolume { dir: PathBuf, other: PathBuf, node: i32 },
+    #[error(
         "{} is already formatted: add --ignore-formatted to skip it, or remove its data first",
         .0.display()
     )]

@@ -201,6 +201,24 @@ fn check_metadata_dir(disk: &dyn Disk, config: &BrokerConfig) -> Result<(), Star
     Ok(())
 }
 
+/// Fails if an unformatted log directory has a formatted one beside it. Where the directory's name
+/// contains the node ID, a volume of another node would otherwise look empty.
+pub(crate) fn check_exclusive(disk: &dyn Disk, config: &BrokerConfig) -> Result<(), StartError> {
+    for dir in directories(config) {
+        let Some(volume) = dir.parent() else { continue };
+        if MetaProperties::load(disk, &dir)?.is_some() {
+            continue;
+        }
+        for other in disk.list(volume)?.iter().map(|entry| volume.join(&entry.name)) {
+            // Files and `lost+found` cannot be read as log directories.
+            if let Ok(Some(meta)) = MetaProperties::load(disk, &other) {
+                return Err(StartError::SharedVolume { dir, other, node: meta.node_id });
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Logs and skips a failed directory. Fails if it holds the metadata log.
 pub(crate) fn skip_failed_dir(
     config: &BrokerConfig,

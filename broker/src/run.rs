@@ -43,6 +43,9 @@ pub(crate) fn command(
     arguments.source.overrides.extend(properties);
     let config = format::read(&arguments.source)?;
     let voters = InitialVoters::new(&arguments.voters, &config)?;
+    if arguments.exclusive_volume {
+        format::check_exclusive(machine.disk.as_ref(), &config)?;
+    }
     let cluster_id = arguments.cluster_id.as_deref();
     let release_version = arguments.release_version;
     let levels = BootstrapArguments { release_version, ..BootstrapArguments::default() };

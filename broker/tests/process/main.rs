@@ -170,6 +170,11 @@ fn rejects_reformat_and_mismatched_ids() {
         "controller.quorum.voters=2@127.0.0.1:0",
     ]);
     assert!(node.contains("belongs to node 1, not to 2"), "{node}");
+
+    let beside = format!("--override=log.dirs={}", dir.path().join("kafka-log2").display());
+    let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--exclusive-volume", &beside];
+    assert!(expect_failure(&run).contains("has the data of node 1"));
+    assert!(!dir.path().join("kafka-log2/meta.properties").exists());
 }
 
 #[test]
