@@ -11,10 +11,12 @@ use serde::{Deserialize, Serialize};
 use crate::condition;
 use crate::config::{self, Configs};
 
+mod adoption;
 mod balancing;
 mod certificates;
 mod console;
 mod http_api;
+mod layout;
 mod listener;
 mod maintenance;
 mod metadata_version;
@@ -31,11 +33,14 @@ mod template;
 mod tiered_storage;
 
 pub use crate::resources::Resources;
+pub(crate) use adoption::declare_adoption_rules;
+pub use adoption::{Adoption, Authorization, AuthorizationType};
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
 pub use certificates::Certificates;
 pub use console::{ClientSecretRef, Console, ConsoleAction, ConsoleIdentity, ConsoleOidc};
 pub(crate) use http_api::declare_http_api_rules;
 pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SchemaRegistry};
+pub use layout::{Layout, STRIMZI_CLUSTER};
 pub(crate) use listener::declare_listener_rules;
 pub use listener::{
     Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerBootstrap, ListenerOauth,
@@ -358,6 +363,22 @@ pub struct KafkaClusterSpec {
     #[schemars(regex(pattern = r"^[A-Za-z0-9_-]{22}$"))]
     pub cluster_id: Option<String>,
 
+    /// The naming scheme. `Strimzi` keeps the Services, PVCs, log directories, listener names, CAs,
+    /// principals and Secret keys of an adopted cluster. It rules out a rollback to Barnabas 0.4,
+    /// which would ignore it. Defaults to `Barnabas`. Immutable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Layout>,
+
+    /// With `layout: Strimzi`, decides on all listeners whether ACLs apply, and to whom.
+    /// Unauthenticated clients have only the ACLs of `ANONYMOUS`. A change restarts the nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authorization: Option<Authorization>,
+
+    /// The progress of `barnabas adopt strimzi`. While it is set, the operator manages no topics,
+    /// users or Services, and changes nothing that Apache Kafka could not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adoption: Option<Adoption>,
+
     /// The lifetimes of the certificates that the operator issues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<Certificates>,
@@ -413,6 +434,18 @@ pub struct KafkaClusterSpec {
 }
 
 impl KafkaClusterSpec {
+    /// The layout, or the default.
+    #[must_use]
+    pub fn effective_layout(&self) -> Layout {
+        self.layout.unwrap_or_default()
+    }
+
+    /// The authorization of Strimzi's layout. In the other, it follows from the listeners.
+    #[must_use]
+    pub fn effective_authorization(&self) -> Option<Authorization> {
+        self.effective_layout().is_strimzi().then(|| self.authorization.clone().unwrap_or_default())
+    }
+
     /// The enabled HTTP APIs.
     #[must_use]
     pub fn http_apis(&self) -> Vec<HttpApi> {
@@ -470,6 +503,13 @@ impl KafkaClusterSpec {
 }
 
 impl KafkaCluster {
+    /// Like [`KafkaClusterStatus::accepts_changes`], unless Strimzi still manages topics and users.
+    #[must_use]
+    pub fn accepts_changes(&self) -> bool {
+        self.spec.adoption.is_none()
+            && self.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
+    }
+
     /// IDs of the brokers annotated for draining: their replicas move away and they get no new
     /// ones.
     #[must_use]

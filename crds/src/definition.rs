@@ -63,6 +63,7 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
             let authentication = &mut listener["properties"]["authentication"];
             ListenerOauth::reject_unknown_keys(&mut authentication["properties"]["oauth"]);
             crate::cluster::declare_listener_rules(&mut schema);
+            crate::cluster::declare_adoption_rules(&mut schema);
             crate::cluster::declare_bucket_rules(&mut schema);
             crate::cluster::declare_http_api_rules(&mut schema["properties"]["spec"]);
         }

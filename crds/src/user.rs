@@ -142,7 +142,8 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
     validation = Rule::new(
         "!has(self.userName) || \
          self.authentication.type in ['tls-external', 'oauth', 'oauth-group'] || \
-         self.userName.matches('^[a-zA-Z0-9._-]+$')"
+         self.userName.matches('^[a-zA-Z0-9._-]+$') || self.authentication.type == 'tls' && \
+         !has(self.clusterRef.__namespace__) && self.userName.matches('^CN=[a-zA-Z0-9._-]+$')"
     )
     .message(
         "userName must consist of letters, digits, '.', '_' and '-': a certificate subject such \
@@ -205,15 +206,14 @@ pub struct KafkaUserSpec {
     /// `oauth`, it is required, and is the value of the principal claim in the tokens; for
     /// `oauth-group`, a value of the groups claim. If the KafkaCluster is in another namespace, a
     /// KafkaTenant must map these two to the user's namespace, and other names are prefixed with
-    /// it, as in `shop.app`. Immutable.
+    /// it, as in `shop.app`. In a cluster with `layout: Strimzi`, a certificate with only a common
+    /// name is `CN=app`; in others, leave out `CN=`. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255), regex(pattern = r"^[^\x00-\x1f\x7f-\x9f]+$"))]
     #[x_kube(
         validation = Rule::new("!(self in ['*', 'ANONYMOUS'])")
             .message("'*' matches all users and ANONYMOUS matches all unauthenticated clients: \
-                      choose another name"),
-        validation = Rule::new("!self.matches('^CN=[a-zA-Z0-9._-]+$')")
-            .message("a subject with only a CN maps to the bare common name: leave out CN=")
+                      choose another name")
     )]
     pub user_name: Option<String>,
 

@@ -398,7 +398,7 @@ spec:
                     type: boolean
                 type: object
               userName:
-                description: The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the certificate subject as the broker reports it. For `service-account`, it is the name of a ServiceAccount in this namespace, unless `authentication.serviceAccounts` is set. For `oauth`, it is required, and is the value of the principal claim in the tokens; for `oauth-group`, a value of the groups claim. If the KafkaCluster is in another namespace, a KafkaTenant must map these two to the user's namespace, and other names are prefixed with it, as in `shop.app`. Immutable.
+                description: 'The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the certificate subject as the broker reports it. For `service-account`, it is the name of a ServiceAccount in this namespace, unless `authentication.serviceAccounts` is set. For `oauth`, it is required, and is the value of the principal claim in the tokens; for `oauth-group`, a value of the groups claim. If the KafkaCluster is in another namespace, a KafkaTenant must map these two to the user''s namespace, and other names are prefixed with it, as in `shop.app`. In a cluster with `layout: Strimzi`, a certificate with only a common name is `CN=app`; in others, leave out `CN=`. Immutable.'
                 maxLength: 255
                 minLength: 1
                 pattern: ^[^\x00-\x1f\x7f-\x9f]+$
@@ -406,15 +406,13 @@ spec:
                 x-kubernetes-validations:
                 - message: '''*'' matches all users and ANONYMOUS matches all unauthenticated clients: choose another name'
                   rule: '!(self in [''*'', ''ANONYMOUS''])'
-                - message: 'a subject with only a CN maps to the bare common name: leave out CN='
-                  rule: '!self.matches(''^CN=[a-zA-Z0-9._-]+$'')'
             required:
             - authentication
             - clusterRef
             type: object
             x-kubernetes-validations:
             - message: 'userName must consist of letters, digits, ''.'', ''_'' and ''-'': a certificate subject such as CN=app,O=Example is allowed only with authentication tls-external'
-              rule: '!has(self.userName) || self.authentication.type in [''tls-external'', ''oauth'', ''oauth-group''] || self.userName.matches(''^[a-zA-Z0-9._-]+$'')'
+              rule: '!has(self.userName) || self.authentication.type in [''tls-external'', ''oauth'', ''oauth-group''] || self.userName.matches(''^[a-zA-Z0-9._-]+$'') || self.authentication.type == ''tls'' && !has(self.clusterRef.__namespace__) && self.userName.matches(''^CN=[a-zA-Z0-9._-]+$'')'
             - message: 'an external certificate could carry the name of another tenant''s user: use authentication tls, or remove clusterRef.namespace if the KafkaCluster is in this namespace'
               rule: '!has(self.clusterRef.__namespace__) || self.authentication.type != ''tls-external'''
             - message: 'the prefix system: is reserved for ServiceAccounts: set authentication.type to service-account, and userName to the name of the ServiceAccount'

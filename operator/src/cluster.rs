@@ -19,6 +19,7 @@ use crate::metrics::Metrics;
 use crate::resource_metrics::CaExpiries;
 
 mod admin_clients;
+mod adoption;
 mod apply;
 mod blocked;
 mod checks;

@@ -6,7 +6,7 @@ use std::future::ready;
 use std::pin::pin;
 use std::sync::Arc;
 
-use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use barnabas_crds::KafkaCluster;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryStreamExt};
 use kube::runtime::reflector;
@@ -202,8 +202,7 @@ impl<K: ManagedResource> Workers<K> {
             matches!(event, Event::Delete(_)) || cluster.metadata.deletion_timestamp.is_some();
         let namespace = cluster.namespace().unwrap_or_default();
         let key = ClusterKey { namespace, cluster: cluster.name_any() };
-        let is_serving =
-            !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes);
+        let is_serving = !deleted && cluster.accepts_changes();
         let started_serving = is_serving && !self.serving.contains(&key);
         if is_serving {
             self.serving.insert(key.clone());

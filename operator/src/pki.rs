@@ -5,6 +5,7 @@
 //! [`CaRotation`] does the same within three weeks and then removes the old CA.
 
 mod chain;
+mod imported;
 mod parent_ca;
 mod rotation;
 
@@ -70,6 +71,8 @@ pub(crate) struct CaSet {
     all: Vec<Ca>,
     takeover: Option<Takeover>,
     lifetimes: Lifetimes,
+    /// The organization in new certificates.
+    organization: Option<&'static str>,
 }
 
 /// The validity of new certificates and CAs, in seconds. Renewal periods are proportional.
@@ -129,6 +132,7 @@ struct Ca {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct CertificateFields {
     subject: String,
+    organization: Option<String>,
     issuer: String,
     names: Vec<String>,
     public_key: Vec<u8>,
@@ -187,6 +191,17 @@ impl CaSet {
         Self { lifetimes, ..self }
     }
 
+    #[must_use]
+    pub(crate) fn with_organization(self, organization: Option<&'static str>) -> Self {
+        Self { organization, ..self }
+    }
+
+    /// Splits a subject into common name and organization. `CN=app` is a complete subject.
+    fn subject<'a>(&self, subject: &'a str) -> (&'a str, Option<&'static str>) {
+        let complete = subject.strip_prefix("CN=").filter(|_| self.organization.is_some());
+        complete.map_or((subject, self.organization), |name| (name, None))
+    }
+
     /// Removes expired CAs, and adds a CA with the name prefix `name` if a successor is due or none
     /// can sign. Returns whether anything changed.
     ///
@@ -243,7 +258,8 @@ impl CaSet {
     ) -> Result<Identity, Error> {
         let signer = self.signer(now).ok_or(Error::NoSigningCa)?;
         let mut params = CertificateParams::new(hosts.to_vec())?;
-        params.distinguished_name = common_name(subject);
+        let (name, organization) = self.subject(subject);
+        params.distinguished_name = distinguished_name(name, organization);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         if !hosts.is_empty() {
@@ -293,7 +309,7 @@ impl CaSet {
             ends - now > renewal || ends > now && self.signer(now).is_some_and(is_last)
         };
         read(&identity.certificate).is_some_and(|fields| {
-            fields.subject == subject
+            (fields.subject.as_str(), fields.organization.as_deref()) == self.subject(subject)
                 && fields.names == hosts
                 && is_fresh(fields.not_after)
                 && fields.not_after - fields.not_before <= self.lifetimes.certificate + DAY
@@ -374,20 +390,23 @@ impl Ca {
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>, Error> {
         let key = self.key.as_ref().ok_or(Error::NoSigningCa)?;
         let key = KeyPair::from_pem(key.reveal())?;
-        Ok(Issuer::new(ca_params(&self.fields.subject)?, key))
+        Ok(Issuer::new(self.params()?, key))
     }
 }
 
 fn ca_params(name: &str) -> Result<CertificateParams, Error> {
     let mut params = CertificateParams::new(Vec::new())?;
-    params.distinguished_name = common_name(name);
+    params.distinguished_name = distinguished_name(name, None);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     Ok(params)
 }
 
-fn common_name(name: &str) -> DistinguishedName {
+fn distinguished_name(name: &str, organization: Option<&str>) -> DistinguishedName {
     let mut distinguished = DistinguishedName::new();
+    if let Some(organization) = organization {
+        distinguished.push(DnType::OrganizationName, organization);
+    }
     distinguished.push(DnType::CommonName, name);
     distinguished
 }
@@ -445,8 +464,10 @@ fn read(text: &str) -> Option<CertificateFields> {
         found.as_str().ok().map(str::to_owned)
     };
     with_first_certificate(text, |certificate| {
+        let organization = certificate.subject().iter_organization().next();
         Some(CertificateFields {
             subject: common_name(certificate.subject())?,
+            organization: organization.and_then(|it| it.as_str().ok()).map(str::to_owned),
             issuer: common_name(certificate.issuer())?,
             names: hosts_of(certificate)?,
             public_key: certificate.public_key().subject_public_key.data.to_vec(),

@@ -28,6 +28,8 @@ pub(crate) struct Served {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct AdmittedSettings {
     pub listeners: Vec<Listener>,
+    /// Whether listeners without authentication give full access.
+    pub trusts_anonymous: bool,
     pub has_registry: bool,
     pub has_bucket: bool,
     /// The keys of `spec.config`.
@@ -58,6 +60,9 @@ impl Served {
             defaults: TopicDefaults::for_spec(&spec.broker_configs(), brokers),
             admitted: AdmittedSettings {
                 listeners: spec.listeners.clone(),
+                trusts_anonymous: spec
+                    .effective_authorization()
+                    .is_none_or(|it| it.trusts_anonymous()),
                 has_registry: spec.schema_registry.is_some(),
                 has_bucket: spec.tiered_storage.is_some(),
                 config_names: spec.config.keys().cloned().collect(),

@@ -26,6 +26,7 @@ mod secret_template;
 mod secrets;
 mod status;
 mod step;
+mod strimzi;
 mod tenancy;
 mod validate;
 

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::cluster::{Extensions, HttpApi, Listener, NetworkPolicyMode};
+use barnabas_crds::cluster::{Extensions, HttpApi, Layout, Listener, NetworkPolicyMode};
 use barnabas_crds::config::defaults::with_defaults;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use barnabas_metadata::config::{Scope, find};
@@ -20,7 +20,7 @@ use crate::condition::Health;
 use crate::connections::Connections;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
-use crate::served::{Pools, Served, TopicDefaults, requested_pools};
+use crate::served::{AdmittedSettings, Pools, Served, TopicDefaults, requested_pools};
 
 /// The broker config behind [`ClusterView::position_topics`].
 pub(crate) const POSITION_TOPICS: &str = "barnabas.backup.position.topics";
@@ -73,7 +73,26 @@ impl ClusterView {
     }
 
     pub(crate) fn accepts_changes(&self) -> bool {
-        self.status().is_some_and(KafkaClusterStatus::accepts_changes)
+        self.resource.accepts_changes()
+    }
+
+    pub(crate) fn layout(&self) -> Layout {
+        self.resource.spec.effective_layout()
+    }
+
+    pub(crate) fn bootstrap_service(&self) -> String {
+        self.layout().bootstrap_service(&self.name_any())
+    }
+
+    /// The in-cluster address of a listener.
+    pub(crate) fn bootstrap(&self, listener: &Listener) -> String {
+        let namespace = self.namespace().unwrap_or_default();
+        format!("{}.{namespace}.svc:{}", self.bootstrap_service(), listener.port)
+    }
+
+    /// Whether the request leaves the brokers without an authorizer for good.
+    pub(crate) fn ignores_acls(&self) -> bool {
+        self.resource.spec.effective_authorization().is_some_and(|it| !it.has_acls())
     }
 
     /// The health of resources that wait for the cluster, if it was stopped deliberately. GitOps
@@ -101,10 +120,11 @@ impl ClusterView {
         self.served.admitted.listeners.iter().chain(&self.resource.spec.listeners).any(matches)
     }
 
-    /// The name of a listener without authentication, even if only some brokers have it.
+    /// The name of a listener that gives anonymous clients full access, even if only some brokers have it.
     pub(crate) fn open_listener(&self) -> Option<&str> {
-        let mut listeners = self.served.admitted.listeners.iter();
-        listeners.find(|it| it.authentication.is_none()).map(|it| it.name.as_str())
+        let AdmittedSettings { listeners, trusts_anonymous, .. } = &self.served.admitted;
+        let open = listeners.iter().find(|it| it.authentication.is_none());
+        open.filter(|_| *trusts_anonymous).map(|it| it.name.as_str())
     }
 
     pub(crate) fn http_apis(&self) -> &[HttpApi] {

@@ -215,7 +215,8 @@ pub(super) fn listener_rules() -> [Value; 2] {
     let rule = |field: &str, name: &str, types: &str, message: &str| {
         let rule = format!(
             "!has(self.console) || !has(self.console.{field}) || self.listeners.exists(l, l.name \
-             == self.console.{name} && has(l.authentication) && l.authentication.type in [{types}])"
+             == self.console.{name} && has(l.tls) && l.tls && has(l.authentication) && \
+             l.authentication.type in [{types}])"
         );
         json!({"rule": rule, "message": message})
     };

@@ -80,9 +80,9 @@ impl HttpApiKind {
 
     /// The base URL inside Kubernetes. Broker certificates already cover the bootstrap Service.
     #[must_use]
-    pub fn url(self, namespace: &str, cluster: &str, listener: &Listener) -> String {
+    pub fn url(self, namespace: &str, service: &str, listener: &Listener) -> String {
         let scheme = if listener.has_tls() { "https" } else { "http" };
-        format!("{scheme}://{cluster}-bootstrap.{namespace}.svc:{}", self.port)
+        format!("{scheme}://{service}.{namespace}.svc:{}", self.port)
     }
 }
 
@@ -141,10 +141,11 @@ impl HttpApi {
             || self.console.iter().flat_map(Console::listeners).any(|it| *it == listener.name)
     }
 
-    /// Finds the API's listener. Without one, the API must not be served.
+    /// Finds the API's listener. Without one, the API must not be served. HTTP sends passwords as
+    /// they are, so a listener with SASL/PLAINTEXT does not count.
     #[must_use]
     pub fn listener_in<'a>(&self, listeners: &'a [Listener]) -> Option<&'a Listener> {
-        listeners.iter().find(|it| it.name == self.listener)
+        listeners.iter().find(|it| it.name == self.listener && !it.is_sasl_plaintext())
     }
 }
 
@@ -168,7 +169,7 @@ fn port_rule(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> Value {
     json!({"rule": rule, "message": message})
 }
 
-fn rules(kind: HttpApiKind) -> [Value; 3] {
+fn rules(kind: HttpApiKind) -> [Value; 4] {
     let field = kind.field;
     let rule = |test: String, message: String| {
         let rule = format!("!has(self.{field}) || {test}");
@@ -184,6 +185,17 @@ fn rules(kind: HttpApiKind) -> [Value; 3] {
             format!("{field}.listener must be the name of one of the listeners"),
         ),
         port_rule(kind),
+        rule(
+            format!(
+                "[has(self.{field}.listener) ? 0 : {new}].all(port, self.listeners.all(l, \
+                 !has(l.allowPlaintext) || !l.allowPlaintext || l.port != port && \
+                 (!has(self.{field}.listener) || l.name != self.{field}.listener)))"
+            ),
+            format!(
+                "{field} would receive passwords unencrypted: set {field}.listener to a listener \
+                 without allowPlaintext"
+            ),
+        ),
         rule(
             format!(
                 "has(self.{field}.listener) || !has(oldSelf.{field}) || \

@@ -49,10 +49,23 @@ use serde::{Deserialize, Serialize};
             "ports 8080, 9090 and 9091 are reserved (HTTP, controller, replication): choose \
              another, such as 9092"
         ),
-    validation = Rule::new("!has(self.authentication) || (has(self.tls) && self.tls)")
-        .message(
-            "authentication needs tls: true, because unencrypted connections can be hijacked"
-        ),
+    validation = Rule::new(
+        "!has(self.authentication) || (has(self.tls) && self.tls) || \
+         (has(self.allowPlaintext) && self.allowPlaintext)"
+    )
+    .message(
+        "authentication needs tls: true, because unencrypted connections can be hijacked. For \
+         SCRAM clients that cannot use TLS, see allowPlaintext"
+    ),
+    validation = Rule::new(
+        "!has(self.allowPlaintext) || !self.allowPlaintext || !(has(self.tls) && self.tls) && \
+         has(self.authentication) && self.authentication.type.startsWith('scram-') && \
+         (!has(self.type) || self.type != 'sni')"
+    )
+    .message(
+        "allowPlaintext is only for a listener with SCRAM authentication, without tls, and not of \
+         type sni: remove it"
+    ),
     validation = Rule::new(
         "!has(self.type) || self.type == 'internal' || has(self.authentication)"
     )
@@ -100,14 +113,20 @@ pub struct Listener {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<bool>,
 
+    /// Allows SCRAM authentication without TLS, also on a `nodePort` or `loadBalancer` listener.
+    /// Anyone on the network path can then read and change records, take over a connection, and
+    /// guess weak passwords offline. Rules out a rollback to Barnabas 0.4, which would ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allow_plaintext: Option<bool>,
+
     /// Secret with the certificate that brokers serve: `tls.crt` with its intermediates, `tls.key`
     /// and, unless the CA is public, `ca.crt`. By default the operator issues one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub certificate: Option<String>,
 
-    /// Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true`. By
-    /// default, clients are not authenticated.
+    /// Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true` or
+    /// `allowPlaintext`. By default, clients are not authenticated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authentication: Option<ListenerAuthentication>,
 
@@ -197,6 +216,12 @@ impl Listener {
     #[must_use]
     pub fn has_tls(&self) -> bool {
         self.tls == Some(true)
+    }
+
+    /// Whether clients authenticate on unencrypted connections.
+    #[must_use]
+    pub fn is_sasl_plaintext(&self) -> bool {
+        self.authentication.is_some() && !self.has_tls()
     }
 
     /// The listener's type, or the default.

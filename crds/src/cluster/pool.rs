@@ -111,6 +111,12 @@ pub struct Storage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auto_expand: Option<AutoExpand>,
 
+    /// With `layout: Strimzi`, the ID of the pool's JBOD volume. The pods' volume is then named
+    /// `data-<ID>` instead of `data`, and so is the start of the PVCs' names. Immutable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub volume_id: Option<i32>,
+
     /// Labels and annotations of the PVCs, including existing ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<PodMetadata>,

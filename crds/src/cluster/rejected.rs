@@ -26,7 +26,6 @@ const USE_NETWORK_POLICY: &str = "list namespaces and IP ranges in networkPolicy
 
 const SPEC_FIELDS: &[Field] = &[
     ("authentication", FieldType::Object, USE_AUTHENTICATION),
-    ("authorization", FieldType::Object, USE_ACLS),
     ("kafka", FieldType::Object, "convert Strimzi resources with barnabas import-strimzi"),
     ("networkPolicyPeers", FieldType::Objects, USE_NETWORK_POLICY),
     ("quotas", FieldType::Object, "use defaultUserQuotas, or quotas of a KafkaUser"),

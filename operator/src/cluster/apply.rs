@@ -199,6 +199,9 @@ async fn apply_to_kafka(
         AdminRequest::RaiseFormatVersion(level) => {
             (Some("UpgradingFormatVersion"), admin.raise_format_version(*level).await)
         }
+        AdminRequest::MakeQuorumDynamic => {
+            (Some("UpgradingQuorum"), admin.make_quorum_dynamic().await)
+        }
         AdminRequest::SetExtensionsLevel(level) => {
             (Some("SettingExtensions"), admin.set_extensions_level(*level).await)
         }
@@ -216,9 +219,12 @@ async fn apply_to_kafka(
             Ok(()) => (step.describe().0, Ok(Ok(()))),
             Err(error) => return Err(retryable(&attempt::in_kafka(request), &error)),
         },
-        AdminRequest::AddVoter { id, directory, host } => {
-            (Some("AddingVoter"), admin.add_voter(*id, *directory, voter_listener(host)).await)
-        }
+        AdminRequest::AddVoter { id, directory, host } => (
+            Some("AddingVoter"),
+            admin
+                .add_voter(*id, *directory, voter_listener(cluster.spec.effective_layout(), host))
+                .await,
+        ),
         AdminRequest::RemoveVoter { id, directory } => {
             (Some("RemovingVoter"), admin.remove_voter(*id, *directory).await)
         }

@@ -132,6 +132,18 @@ pub(crate) enum Conflict {
          that node's volume, or remove clusterId to create an empty cluster"
     )]
     MissingVolume { disk: String },
+    /// An existing object has other names than the spec implies.
+    #[error(
+        "{object} has another layout than the spec: restore spec.layout and storage.volumeId, or \
+         use barnabas adopt strimzi for a cluster that Strimzi runs"
+    )]
+    Layout { object: String },
+    /// Strimzi's CA cannot be imported.
+    #[error(
+        "Secrets {secret} and {secret}-cert do not hold one CA with its key, as Strimzi generates \
+         it: restore them"
+    )]
+    StrimziCa { secret: String },
     /// A pool's node IDs have changed.
     #[error(
         "PVC {disk} belongs to a node outside the ID range of pool {pool}: recreate the \
@@ -171,7 +183,8 @@ impl Conflict {
     pub(crate) fn reason(&self) -> Reason {
         match self {
             Self::Foreign { .. } => Reason::NameTaken,
-            Self::CorruptSecret { .. } => Reason::CertificatesDamaged,
+            Self::Layout { .. } => Reason::LayoutMismatch,
+            Self::CorruptSecret { .. } | Self::StrimziCa { .. } => Reason::CertificatesDamaged,
             Self::SecretRejected { .. } => Reason::Refused,
             Self::Certificate { .. } | Self::IssuerCa { .. } | Self::ParentCa { .. } => {
                 Reason::CertificateUnusable

@@ -170,7 +170,8 @@ fn policy_mapper(
 fn cluster_of<K: Resource>(object: &K) -> Option<&str> {
     let mut owners = object.owner_references().iter();
     let owner = owners.find(|owner| owner.kind == "KafkaCluster").map(|owner| &owner.name);
-    owner.or_else(|| object.labels().get(labels::CLUSTER)).map(String::as_str)
+    let label = |name: &str| object.labels().get(name);
+    owner.or_else(|| label(labels::CLUSTER)).or_else(|| label(labels::FENCED)).map(String::as_str)
 }
 
 async fn timed_reconcile(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next, Error> {

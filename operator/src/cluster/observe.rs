@@ -8,6 +8,7 @@ pub(crate) mod cordoned_nodes;
 pub(crate) mod dns;
 mod egress;
 pub(crate) mod events;
+mod foreign;
 pub(crate) mod healing;
 pub(crate) mod moves;
 pub(crate) mod peers;
@@ -153,6 +154,7 @@ async fn read_state(
     observed.pods = pods.into_iter().map(|pod| (pod.name_any(), trimmed(pod))).collect();
     observed.terminating.extend(leaving.iter().map(ResourceExt::name_any));
     Box::pin(read_surroundings(client, spec, &mut observed)).await?;
+    Box::pin(foreign::add_pods(client, spec, &mut observed)).await?;
     Ok(observed)
 }
 

@@ -31,7 +31,9 @@ pub(super) fn check_owner(spec: &Spec, title: &str, live: &Value) -> Result<Obje
 /// with its brokers and PVCs.
 #[must_use]
 pub(super) fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
-    Owner { label: labels::CLUSTER, name, uid }.owns(object)
+    [labels::CLUSTER, labels::FENCED]
+        .into_iter()
+        .any(|label| Owner { label, name, uid }.owns(object))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 pub(crate) mod addresses;
 pub(crate) mod admission;
+pub(crate) mod adoption;
 pub(crate) mod auto_join;
 pub(crate) mod budget;
 pub(crate) mod claims;
@@ -143,8 +144,11 @@ fn proposals(
     all.push(roll);
     all.push(Proposal { actions: state.holds.actions(), ..Proposal::idle(Operation::Roll) });
 
+    all.push(Proposal::housekeeping(quorum::upgrade(live)));
     let mut voter_change = VoterChange::Nothing;
-    if unsettled.is_empty() {
+    if target.static_voters.is_some() && target.quorum_formed && next == RollAction::Done {
+        voter_change = VoterChange::Wait("converting the static quorum to a dynamic one".into());
+    } else if unsettled.is_empty() && target.static_voters.is_none() {
         voter_change = voters::next(target, nodes, live);
         all.push(Proposal::housekeeping(removal::clean_up(target, state)));
     }

@@ -17,7 +17,7 @@ use super::plan::admission::{Admitted, Requested};
 use super::plan::desired::DesiredState;
 use super::plan::removal::removed_pools;
 use super::plan::step::PlanStep;
-use super::plan::{budget, claims, client_hold, plan};
+use super::plan::{budget, claims, client_hold, plan, recovery};
 use super::remembered::Remembered;
 use super::retry::with_backoff;
 use super::rollout::{Rollout, discard_probe_topic};
@@ -31,7 +31,7 @@ use super::status::{bucket, console, moves};
 use super::target::Target;
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
-    RESYNC_INTERVAL, blocked, evict, key_of, observe, retry, serving,
+    RESYNC_INTERVAL, adoption, blocked, evict, key_of, observe, retry, serving,
 };
 use crate::condition::Health;
 use crate::k8s::apply::apply_object;
@@ -58,10 +58,8 @@ pub(super) async fn reconcile(
     let spec = match parse(&cluster, &id, &context.defaults) {
         Ok(spec) => spec,
         Err(invalid) => {
-            let stalled = Health::stalled(invalid.reason(), invalid.to_string());
-            let health = Health::last_known().with_failure(stalled);
-            let status = cluster.status.clone().unwrap_or_default();
-            store_status(&context, &cluster, status, &health).await?;
+            stall(&context, &cluster, Health::stalled(invalid.reason(), invalid.to_string()))
+                .await?;
             return Ok(Next::await_change());
         }
     };
@@ -82,6 +80,12 @@ pub(super) async fn reconcile(
     Box::pin(converge(&context, &cluster, &spec)).await
 }
 
+/// Reports a problem that rules out every step.
+async fn stall(context: &Context, cluster: &KafkaCluster, cause: Health) -> Result<(), Error> {
+    let (status, health) = (cluster.status.clone(), Health::last_known().with_failure(cause));
+    store_status(context, cluster, status.unwrap_or_default(), &health).await.map(drop)
+}
+
 /// Reads the Kubernetes state, and applies the settings that are admitted.
 async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Result<Next, Error> {
     let Some(observed) = observe::load(context, cluster, spec).await? else {
@@ -89,6 +93,11 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     };
     let spec =
         &with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
+    if let Some(conflict) = recovery::check_layout(spec, &observed) {
+        context.cache.invalidate(&key_of(cluster));
+        stall(context, cluster, conflict.health(cluster, observed.at)).await?;
+        return Ok(Next::requeue(REQUEUE_STALLED));
+    }
     let history = Box::new(History::read(spec, &observed));
     // Before any check loads the trust, which lets the workers act.
     let served = serving::served(spec, &history, &observed);
@@ -100,6 +109,9 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let requested = Requested { resource: cluster, spec };
     let admitted = &Box::pin(check_and_admit(context, &requested, &history, &mut state)).await?;
     match state.holds.blocks() {
+        Blocks::Nothing if admitted.adoption.is_some() => {
+            Box::pin(adoption::advance(context, cluster, admitted, &mut state)).await
+        }
         Blocks::Nothing if admitted.hibernates => {
             Box::pin(blocked::hibernate(context, cluster, admitted, &state, failures)).await
         }

@@ -40,8 +40,10 @@ mod service_account;
 mod stateful_set;
 mod tls_routes;
 
-pub(crate) use config_map::{RELEASED_TOKEN, bucket_of, initial_version_of, voters_of};
-pub(crate) use quorum::voter_listener;
+pub(crate) use config_map::{
+    RELEASED_TOKEN, bucket_of, initial_version_of, static_voters_of, voters_of,
+};
+pub(crate) use quorum::{static_voters, voter_listener};
 pub(crate) use security::{
     CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,
 };
@@ -52,8 +54,8 @@ pub(crate) const HTTP_PORT: i32 = 8080;
 pub(crate) const CONTROLLER_PORT: i32 = 9090;
 /// Port of the inter-broker listener, which the operator also uses.
 pub(crate) const REPLICATION_PORT: i32 = 9091;
-/// Kafka's log directory: below the mount point, where a file system may have `lost+found`.
-pub(crate) const DATA_DIR: &str = "/var/lib/barnabas/data";
+/// The mount point of the data volume. The log directory is below it, beside any `lost+found`.
+pub(crate) const DATA_MOUNT: &str = "/var/lib/barnabas";
 /// PVC annotation with the Kafka cluster ID.
 pub(crate) const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
 
@@ -132,15 +134,18 @@ pub(crate) fn routes() -> [ApiResource; 2] {
 pub(crate) fn build(target: &Target) -> Vec<Rendered> {
     let mut objects = vec![rendered(service_account::build(target))];
     objects.extend(target.network_policy.then(|| rendered(network_policy::build(target))));
-    objects.extend([
-        rendered(headless_service::build(target)),
-        rendered(bootstrap_service::build(target)),
-        rendered(pod_disruption_budget::build(target, &target.budget)),
-    ]);
-    for endpoint in endpoints::all(target) {
-        objects.push(rendered(broker_services::build(target, endpoint)));
-        objects.extend(tls_routes::build(target, endpoint));
-        objects.extend(ingresses::build(target, endpoint).map(rendered));
+    // Strimzi's Services and budget cover both kinds of node. A second budget would fail evictions.
+    if target.adoption.is_none() {
+        objects.extend([
+            rendered(headless_service::build(target)),
+            rendered(bootstrap_service::build(target)),
+            rendered(pod_disruption_budget::build(target, &target.budget)),
+        ]);
+        for endpoint in endpoints::all(target) {
+            objects.push(rendered(broker_services::build(target, endpoint)));
+            objects.extend(tls_routes::build(target, endpoint));
+            objects.extend(ingresses::build(target, endpoint).map(rendered));
+        }
     }
     for pool in &target.pools {
         let config_map = config_map::build(target, pool);
@@ -159,6 +164,16 @@ pub(crate) fn metadata(spec: &Spec, name: &str, pool: Option<&Pool>) -> ObjectMe
         owner_references: Some(vec![spec.owner.clone()]),
         ..ObjectMeta::default()
     }
+}
+
+/// Hides from the operator of 0.4.0 that an object is the cluster's. That operator then finds its
+/// name taken, and changes no pod, volume or Service. The object outlives the cluster.
+pub(crate) fn fence(metadata: &mut ObjectMeta) {
+    metadata.owner_references = None;
+    let all = metadata.labels.get_or_insert_default();
+    all.remove(labels::INSTANCE);
+    let cluster = all.remove(labels::CLUSTER);
+    all.extend(cluster.map(|name| (labels::FENCED.to_owned(), name)));
 }
 
 /// Adds the user's labels and annotations. The operator's take precedence.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::{
-    HttpApi, HttpApiKind, Listener, ListenerAuthenticationType, ListenerType,
+    HttpApi, HttpApiKind, Layout, Listener, ListenerAuthenticationType, ListenerType,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
@@ -35,6 +35,7 @@ pub(super) fn served(requested: &Spec, history: &History, observed: &Observed) -
         defaults: files.defaults().unwrap_or_else(new_defaults),
         admitted: AdmittedSettings {
             listeners: admitted.listeners.clone(),
+            trusts_anonymous: admitted.trusts_anonymous(),
             has_registry: admitted.http_apis.iter().any(|it| it.kind == HttpApiKind::REGISTRY),
             has_bucket: admitted.bucket.is_some(),
             config_names: admitted.config.keys().cloned().collect(),
@@ -44,6 +45,7 @@ pub(super) fn served(requested: &Spec, history: &History, observed: &Observed) -
 
 /// The `server.properties` files of the brokers.
 struct ConfigFiles<'a> {
+    layout: Layout,
     pods: Vec<&'a str>,
     /// The files with which missing and terminating pods return.
     templates: Vec<&'a str>,
@@ -60,6 +62,7 @@ impl<'a> ConfigFiles<'a> {
             .filter(|pool| observed.replicas(pool) > Some(0))
             .filter_map(|pool| observed.stateful_sets.get(&pool.full_name)?.spec.as_ref());
         Self {
+            layout: spec.layout,
             pods: pods.filter_map(|(_, pod)| file(&pod.metadata)).collect(),
             templates: sets.filter_map(|set| file(set.template.metadata.as_ref()?)).collect(),
         }
@@ -72,18 +75,20 @@ impl<'a> ConfigFiles<'a> {
     /// The `admitted` listeners that all brokers have. The Services close a removed listener at
     /// once, so its clients do not wait for a replacement if they have no other listener.
     fn listeners(&self, admitted: &[Listener]) -> Vec<Listener> {
-        let is_everywhere = |it: &Listener| self.all().all(|file| listeners::is_in(it, file));
+        let is_everywhere =
+            |it: &Listener| self.all().all(|file| listeners::is_in(self.layout, it, file));
         let removed = self.pods.iter().flat_map(|file| {
             let sockets = listeners::client_sockets(file);
-            let removed =
-                sockets.filter(|it| admitted.iter().all(|new| listeners::socket(new) != *it));
+            let removed = sockets
+                .filter(|it| admitted.iter().all(|new| listeners::socket(self.layout, new) != *it));
             removed.map(|socket| Authentication::of(socket, file))
         });
         let removed: Vec<Authentication<'_>> = removed.collect();
         let is_replacement = |new: &Listener| {
             let replaces = |file: &&str| {
-                listeners::is_in(new, file)
-                    && removed.contains(&Authentication::of(&listeners::socket(new), file))
+                listeners::is_in(self.layout, new, file)
+                    && removed
+                        .contains(&Authentication::of(&listeners::socket(self.layout, new), file))
             };
             !self.templates.is_empty()
                 && self.templates.iter().all(replaces)
@@ -97,9 +102,9 @@ impl<'a> ConfigFiles<'a> {
     fn http_api(&self, api: &HttpApi, served: &[Listener]) -> Option<HttpApi> {
         let names = self.all().map(|file| http_apis::listener_in(file, api.kind.config));
         let names: BTreeSet<&str> = names.collect::<Option<_>>()?;
-        let old = served
-            .iter()
-            .find(|it| it.name != api.listener && names.contains(listeners::name_of(it).as_str()));
+        let old = served.iter().find(|it| {
+            it.name != api.listener && names.contains(self.layout.listener_name(it).as_str())
+        });
         Some(HttpApi { listener: old.map_or(&api.listener, |it| &it.name).clone(), ..api.clone() })
     }
 

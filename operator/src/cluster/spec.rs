@@ -14,10 +14,10 @@ use std::ops::{Deref, DerefMut};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    APPROVE, AutoExpand, BalancingMode, Console, DefaultUserQuotas, Extensions, HttpApi,
-    ImagePullPolicy, Listener, ListenerAuthentication, ListenerType, Maintenance,
-    NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, RestorePhase, Role, Rollout,
-    SelfHealing, ServiceMetadata, ZONE,
+    APPROVE, Adoption, Authorization, AutoExpand, BalancingMode, Console, DefaultUserQuotas,
+    Extensions, HttpApi, ImagePullPolicy, Layout, Listener, ListenerAuthentication, ListenerType,
+    Maintenance, NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, RestorePhase, Role,
+    Rollout, SelfHealing, ServiceMetadata, ZONE,
 };
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -137,6 +137,8 @@ pub(crate) struct Spec {
     pub owner: OwnerReference,
     /// Kafka's cluster id.
     pub id: String,
+    pub layout: Layout,
+    pub adoption: Option<Adoption>,
     pub settings: Box<SharedSettings>,
     /// CPU architecture of the operator's node.
     pub architecture: String,
@@ -199,6 +201,9 @@ pub(crate) struct Pool {
     /// Number of nodes.
     pub replicas: i32,
     pub first_node_id: i32,
+    /// The nodes below this ID are Strimzi's, until an adoption is complete.
+    pub first_own_id: i32,
+    pub volume_id: Option<i32>,
     /// Size of each volume.
     pub volume_size: Quantity,
     /// The largest size that the spec has requested for the existing volumes.
@@ -247,13 +252,23 @@ impl Pool {
     /// Name of a node's PersistentVolumeClaim.
     #[must_use]
     pub(crate) fn claim(&self, node_id: i32) -> String {
-        claim_name(&self.full_name, node_id)
+        claim_name(self.volume_id, &self.full_name, node_id)
+    }
+
+    /// Name of the pods' data volume.
+    pub(crate) fn volume(&self) -> String {
+        volume_name(self.volume_id)
+    }
+
+    /// Whether Strimzi runs this node of the pool.
+    pub(crate) fn is_foreign(&self, node_id: i32) -> bool {
+        (self.first_node_id..self.first_own_id).contains(&node_id)
     }
 
     /// Parses the node ID from the name of a PVC in this pool.
     #[must_use]
     pub(crate) fn node_of_claim(&self, claim: &str) -> Option<i32> {
-        self.node_id(claim.strip_prefix("data-")?)
+        self.node_id(claim.strip_prefix(&self.volume())?.strip_prefix('-')?)
     }
 }
 
@@ -263,15 +278,19 @@ pub(super) fn set_name(cluster_name: &str, pool: &str) -> String {
 }
 
 /// Name of the PVC that a StatefulSet creates for a node.
-pub(super) fn claim_name(set: &str, node_id: i32) -> String {
-    format!("data-{set}-{node_id}")
+pub(super) fn claim_name(volume_id: Option<i32>, set: &str, node_id: i32) -> String {
+    format!("{}-{set}-{node_id}", volume_name(volume_id))
+}
+
+fn volume_name(id: Option<i32>) -> String {
+    id.map_or_else(|| "data".to_owned(), |id| format!("data-{id}"))
 }
 
 impl Spec {
     /// Name of the Service that gives each pod its DNS name.
     #[must_use]
     pub(crate) fn headless_service(&self) -> String {
-        format!("{}-brokers", self.name)
+        self.layout.headless_service(&self.name)
     }
 
     /// The CPU architecture that a pool's pods are restricted to, if any.
@@ -283,13 +302,19 @@ impl Spec {
     /// Name of the bootstrap Service.
     #[must_use]
     pub(crate) fn bootstrap_service(&self) -> String {
-        format!("{}-bootstrap", self.name)
+        self.layout.bootstrap_service(&self.name)
     }
 
-    /// Whether any listener has TLS.
+    /// Whether the nodes need certificates: for a listener, for ACLs to tell them from clients, or
+    /// for Strimzi's nodes.
     #[must_use]
-    pub(crate) fn has_tls(&self) -> bool {
-        self.listeners.iter().any(Listener::has_tls)
+    pub(crate) fn needs_tls(&self) -> bool {
+        self.listeners.iter().any(Listener::has_tls) || self.has_users() || self.layout.is_strimzi()
+    }
+
+    /// Whether the operator of 0.4.0 would format the volumes or open a listener.
+    pub(crate) fn is_unsafe_for_0_4(&self) -> bool {
+        self.layout.is_strimzi() || self.listeners.iter().any(Listener::is_sasl_plaintext)
     }
 
     /// Whether any listener authenticates clients, which enables ACLs.
@@ -333,21 +358,14 @@ impl Spec {
         self
     }
 
+    /// Whether listeners without authentication give full access.
+    pub(crate) fn trusts_anonymous(&self) -> bool {
+        self.authorization.as_ref().is_none_or(Authorization::trusts_anonymous)
+    }
+
     /// Returns the listeners without authentication.
     pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().filter(|listener| listener.authentication.is_none())
-    }
-
-    /// The common name in the certificate of the nodes.
-    #[must_use]
-    pub(crate) fn node_subject(&self) -> String {
-        format!("{}-node", self.name)
-    }
-
-    /// The common name in the certificate of the operator.
-    #[must_use]
-    pub(crate) fn operator_subject(&self) -> String {
-        format!("{}-operator", self.name)
     }
 
     /// Name of the nodes' TLS Secret.
@@ -453,6 +471,8 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         namespace,
         owner,
         id: id.to_owned(),
+        layout: spec.effective_layout(),
+        adoption: spec.adoption.clone(),
         architecture: defaults.architecture.clone(),
         assigned_users: defaults.assigned_users,
         account_annotations: account_annotations.collect(),
@@ -505,6 +525,7 @@ fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
         runs_links: runs_links(raw),
+        authorization: spec.effective_authorization(),
     }
 }
 
@@ -577,6 +598,8 @@ fn pools(raw: &KafkaCluster, pools: &[NodePool], image: &str, defaults: &Default
         controller: pool.roles.contains(&Role::Controller),
         replicas: pool.replicas,
         first_node_id: pool.first_node_id,
+        first_own_id: first_own_id(pool, spec.adoption.as_ref()),
+        volume_id: pool.storage.volume_id,
         volume_size: pool.storage.size.clone(),
         max_requested_size: max_requested_size(raw, &pool.name),
         class: pool.storage.class.clone(),
@@ -596,11 +619,19 @@ fn pools(raw: &KafkaCluster, pools: &[NodePool], image: &str, defaults: &Default
     pools.collect()
 }
 
+/// A StatefulSet has consecutive ordinals, so it starts above the pool's last foreign node.
+fn first_own_id(pool: &NodePool, adoption: Option<&Adoption>) -> i32 {
+    let ids = pool.first_node_id..pool.first_node_id + pool.replicas;
+    let foreign = adoption.into_iter().flat_map(|it| &it.foreign_nodes);
+    foreign.filter(|id| ids.contains(id)).max().map_or(ids.start, |id| id + 1)
+}
+
 /// Drops explicit defaults, so that `tls: false` is not a change.
 fn normalize(listener: &Listener) -> Listener {
     Listener {
         authentication: listener.authentication.as_ref().map(ListenerAuthentication::normalized),
         tls: listener.tls.filter(|has_tls| *has_tls),
+        allow_plaintext: listener.is_sasl_plaintext().then_some(true),
         type_: listener.type_.filter(|type_| *type_ != ListenerType::Internal),
         ..listener.clone()
     }

@@ -33,6 +33,7 @@ use super::resources::{BUDGET, labels};
 use super::spec::Pool;
 use super::state::live::KafkaState;
 use super::state::observed::Observed;
+use crate::cluster::state::volumes::claim_of_pod;
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::k8s::pods;
@@ -72,7 +73,7 @@ pub(crate) fn status(target: &Target, inputs: &StatusInputs<'_>) -> KafkaCluster
         name: listener.name.clone(),
         bootstrap_servers: bootstrap::bootstrap(target, listener, inputs.observed)
             .unwrap_or_default(),
-        open_to: Some(exposure::open_to(listener)),
+        open_to: Some(exposure::open_to(target, listener)),
         tls: Some(listener.has_tls()),
         reachable_from: Some(exposure::reachable_from(target, listener)),
         certificate_expires: None,
@@ -395,7 +396,7 @@ fn silent_host_message(node_id: i32, pod: &Pod) -> Option<String> {
 
 /// Returns the condition reason and message for a pod that cannot start.
 pub(super) fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(Reason, String)> {
-    let claim = format!("data-{}", pod.name_any());
+    let claim = claim_of_pod(&pod.name_any(), pod);
     if let Some((reason, detail)) = pods::stuck(pod, BROKER_CONTAINER) {
         let detail = crash::describe(&detail, &claim);
         let message = format!("broker {node_id} failed to start ({reason}): {detail}");

@@ -38,6 +38,8 @@ pub(crate) struct Target {
     pub egress: Option<Vec<NetworkPolicyEgressRule>>,
     /// Whether the controller quorum has been bootstrapped.
     pub quorum_formed: bool,
+    /// `controller.quorum.voters`, until an adopted quorum is known to be dynamic.
+    pub static_voters: Option<String>,
     /// IDs of the desired voters.
     pub voters: BTreeSet<i32>,
     pub scaling: scaling::Scaling,
@@ -83,6 +85,7 @@ impl Target {
             initial_metadata_version: None,
             egress: None,
             quorum_formed: remembered.quorum_formed,
+            static_voters: None,
             voters: controllers.into_iter().take(scaling.quorum_size).collect(),
             scaling,
             leaving: BTreeSet::new(),

@@ -1,3 +1,4 @@
+use barnabas_crds::cluster::KafkaClusterStatus;
 use barnabas_crds::{KafkaCluster, KafkaTopic};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;

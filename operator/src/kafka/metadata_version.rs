@@ -12,6 +12,8 @@ use barnabas_wire::api::ApiVersionsResponse;
 
 use super::{Admin, ApiError, Error};
 
+const KRAFT_VERSION: &str = "kraft.version";
+
 /// The levels of a feature in a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FeatureLevels {
@@ -97,6 +99,16 @@ impl Admin {
         level: i16,
     ) -> Result<Result<(), ApiError>, Error> {
         self.update_features(&[(FormatVersion::FEATURE, level)], false).await
+    }
+
+    /// Whether the metadata log lists the voters, so that they can change (KIP-853).
+    pub(crate) async fn has_dynamic_quorum(&self) -> Result<bool, Error> {
+        Ok(self.finalized_level(KRAFT_VERSION).await? > 0)
+    }
+
+    /// The controller rejects this until all voters have reported their directories.
+    pub(crate) async fn make_quorum_dynamic(&self) -> Result<Result<(), ApiError>, Error> {
+        self.update_features(&[(KRAFT_VERSION, 1)], false).await
     }
 
     /// Sets `barnabas.extensions.version`. The controller rejects 0 while a tenant exists.

@@ -30,6 +30,8 @@ pub(crate) struct Tls {
     connector: TlsConnector,
     /// `None` verifies the name of the dialed host.
     server: Option<ServerName<'static>>,
+    /// The name of a Service, and the one to dial in its place.
+    service: Option<(String, String)>,
 }
 
 /// An invalid TLS configuration.
@@ -86,7 +88,19 @@ impl Tls {
                 builder.with_client_auth_cert(chain.collect::<Result<_, _>>()?, key)?
             }
         };
-        Ok(Self { connector: TlsConnector::from(Arc::new(config)), server: None })
+        Ok(Self { connector: TlsConnector::from(Arc::new(config)), server: None, service: None })
+    }
+
+    /// Dials the Service `actual` in place of `usual`. Clients get their address before the
+    /// cluster's layout is known.
+    pub(crate) fn with_service(self, usual: String, actual: String) -> Self {
+        Self { service: Some((usual, actual)), ..self }
+    }
+
+    fn host(&self, host: &str) -> Option<String> {
+        let ((usual, actual), (service, domain)) =
+            self.service.as_ref().zip(host.split_once('.'))?;
+        (service == usual).then(|| format!("{actual}.{domain}"))
     }
 
     /// A dialer that opens TCP connections with this configuration.
@@ -160,7 +174,9 @@ impl BrokerDialer for ClusterDialer {
 
 impl Dialer for ClusterDialer {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let (connecting, host) = (self.tcp.dial(host, port), host.to_owned());
+        let renamed = self.transport.0.lock().unpoisoned().as_ref().and_then(|tls| tls.host(host));
+        let host = renamed.unwrap_or_else(|| host.to_owned());
+        let connecting = self.tcp.dial(&host, port);
         Box::pin(async move {
             let stream = connecting.await?;
             let tls = self.transport.0.lock().unpoisoned().clone();

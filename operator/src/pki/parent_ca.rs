@@ -13,8 +13,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::certificate::X509Certificate;
 
 use super::{
-    Ca, CaSet, CertificateSummary, Error, Identity, blocks, ca_params, read, set_validity,
-    summarize, with_first_certificate,
+    Ca, CaSet, CertificateSummary, Error, Identity, blocks, read, set_validity, summarize,
+    with_first_certificate,
 };
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
@@ -88,7 +88,7 @@ impl ParentCa {
 
     /// Issues a cross-certificate for the subject and key of `ca`.
     fn cross_sign(&self, ca: &Ca, now: i64) -> Result<String, Error> {
-        let mut params = ca_params(&ca.fields.subject)?;
+        let mut params = ca.params()?;
         // The default serial number is derived from the key, but must be unique per certificate.
         params.serial_number = Some(SerialNumber::from(rand::random::<u64>()));
         params.use_authority_key_identifier_extension = true;

@@ -26,6 +26,9 @@ reasons! {
         ClusterIdMismatch:
             "`spec.clusterId` is not the ID of the existing data or of a retained CA Secret.",
             "Follow the message.";
+        LayoutMismatch:
+            "`spec.layout` or `storage.volumeId` does not match the existing StatefulSets or PVCs.",
+            "Restore the fields. For Strimzi's volumes, [adopt the cluster](../data/adopt-strimzi.md).";
         VolumeMissing:
             "`spec.clusterId` is set, but a node has no PVC.",
             "[Create the PVC](../operations/storage.md#recover-a-cluster-from-its-volumes), or \
@@ -89,6 +92,9 @@ reasons! {
     "KafkaCluster: Reconciling",
     "These reasons appear in the `DOING` column. Most end by themselves, so act only if one \
      lasts." {
+        Adopting, NodeMayStop:
+            "The cluster is being [adopted from Strimzi](../data/adopt-strimzi.md).",
+            "Continue with `barnabas adopt strimzi`, or go back.";
         PartitionsOffline:
             "Some partitions have no leader, so clients cannot use them.",
             "Start the brokers that host them.";

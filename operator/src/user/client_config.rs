@@ -21,6 +21,8 @@ pub(super) struct ClientConnection {
     /// Whether the listener of `bootstrap` has a publicly trusted certificate. Its clients need the
     /// system's trust store, which a configured one would replace.
     pub is_public: bool,
+    /// Whether the listener of `bootstrap` has no TLS.
+    pub is_plaintext: bool,
     /// The token endpoint of the user's OAuth provider, if its listener specifies one.
     pub token_url: Option<String>,
     /// The HTTP APIs that accept the user's credentials, or need none.
@@ -60,7 +62,7 @@ impl From<AuthenticationType> for LoginMethod<'_> {
 fn listeners<'a>(cluster: &'a ClusterView, method: LoginMethod<'_>) -> Vec<&'a Listener> {
     let mut all: Vec<&Listener> = cluster.listeners().iter().collect();
     all.retain(|listener| rank(listener, method).is_some());
-    all.sort_by_key(|listener| rank(listener, method));
+    all.sort_by_key(|listener| (!listener.has_tls(), rank(listener, method)));
     all
 }
 
@@ -152,13 +154,13 @@ pub(super) fn access(
         let needs_credentials = listener.authentication.is_some();
         if !needs_credentials || private.contains(&listener) {
             let namespace = cluster.namespace().unwrap_or_default();
-            let url = api.kind.url(&namespace, &cluster.name_any(), listener);
+            let url = api.kind.url(&namespace, &cluster.bootstrap_service(), listener);
             let needs_ca = listener.has_tls() && !is_public(listener);
             http_apis.push(HttpAccess { kind: api.kind, url, needs_credentials, needs_ca });
             private.extend(needs_ca.then_some(listener));
         }
     }
-    private.retain(|it| !is_public(it));
+    private.retain(|it| it.has_tls() && !is_public(it));
     let mut ca_bundle = private.first().map(|it| trust.ca_bundle(&it.name)).unwrap_or_default();
     for listener_ca in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
         if !ca_bundle.contains(listener_ca.as_str()) {
@@ -171,6 +173,7 @@ pub(super) fn access(
         bootstrap,
         ca_bundle,
         is_public: is_public(preferred),
+        is_plaintext: !preferred.has_tls(),
         token_url,
         http_apis,
     })
@@ -185,8 +188,7 @@ fn bootstrap(cluster: &ClusterView, listener: &Listener) -> String {
     {
         return known.bootstrap_servers.clone();
     }
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
-    format!("{name}-bootstrap.{namespace}.svc:{}", listener.port)
+    cluster.bootstrap(listener)
 }
 
 /// Returns a fingerprint per login method that changes when user Secrets must be rewritten

@@ -11,7 +11,7 @@ use super::secret::{CA_BUNDLE, CERTIFICATE, KEY, stored_certificate, text};
 use crate::pkcs12::{Error, key_store, trust_store};
 
 /// The password of the stores.
-const PASSWORD: &str = "p12.password";
+pub(super) const PASSWORD: &str = "p12.password";
 const TRUST_STORE: &str = "ca.p12";
 const KEY_STORE: &str = "user.p12";
 /// The keys that [`add`] writes.

@@ -28,7 +28,7 @@ const CLUSTER: &str = "kafka.barnabas.dev/cluster";
 const CHOSEN: &str = "kafka.barnabas.dev/password-from";
 /// Present in every user Secret.
 pub(super) const PROTOCOL: &str = "security.protocol";
-const PASSWORD: &str = "password";
+pub(super) const PASSWORD: &str = "password";
 /// The mechanism of the password.
 const MECHANISMS: &str = "sasl.mechanisms";
 /// Java's name for [`MECHANISMS`]. Older Secrets lack it.
@@ -42,7 +42,7 @@ const USER_INFO: &str = "basic.auth.user.info";
 /// Apache Kafka's OAUTHBEARER package.
 const BEARER: &str = "org.apache.kafka.common.security.oauthbearer";
 /// The nonce from which the password's iteration count is derived.
-const NONCE: &str = "nonce";
+pub(super) const NONCE: &str = "nonce";
 /// The CA bundle for verifying brokers.
 pub(super) const CA_BUNDLE: &str = "ca.crt";
 /// The certificate of a user that has one.
@@ -105,8 +105,9 @@ pub(super) fn secret(
 }
 
 fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> Entries {
-    let ClientConnection { bootstrap, ca_bundle, is_public, token_url, .. } = access;
+    let ClientConnection { bootstrap, ca_bundle, is_public, is_plaintext, token_url, .. } = access;
     let protocol = match credential {
+        Credential::Password(..) if *is_plaintext => "SASL_PLAINTEXT",
         Credential::Password(..) | Credential::Token | Credential::Oauth => "SASL_SSL",
         Credential::Certificate(_) | Credential::Unknown => "SSL",
     };
@@ -116,7 +117,7 @@ fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> En
     if !ca_bundle.is_empty() {
         entries.insert(CA_BUNDLE, ca_bundle.clone());
     }
-    if !is_public {
+    if !is_public && !is_plaintext {
         entries.insert("ssl.ca.pem", ca_bundle.clone());
         java.insert("ssl.truststore.type", "PEM".to_owned());
         java.insert("ssl.truststore.certificates", ca_bundle.clone());

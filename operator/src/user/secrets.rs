@@ -24,12 +24,14 @@ use super::rotation::{RotationState, rotate};
 use super::secret::{self, Credential, secret};
 use super::secret_template;
 use super::step::UserStep;
+use super::strimzi;
 use super::validate::User;
 use crate::connections::ClusterTrust;
 use crate::fingerprint;
 use crate::k8s::patch;
 use crate::k8s::secret::{SecretWrite, apply_secret, has_owner_label};
-use crate::pki::Identity;
+use crate::pkcs12;
+use crate::pki::{CaSet, Identity};
 use crate::reason::Reason;
 use crate::view::ClusterView;
 
@@ -97,6 +99,8 @@ pub(super) struct PreparedSecret {
     is_written: bool,
     /// Whether the password can coexist in Kafka with that of the current Secret.
     is_added: bool,
+    /// Whether the password is the one that Strimzi set in Kafka, which it may therefore replace.
+    is_inherited: bool,
     /// Set if the password is rotated.
     rotation_state: Option<RotationSchedule>,
 }
@@ -129,6 +133,7 @@ impl PreparedSecret {
     pub(super) fn expected(&self) -> Option<ExpectedPassword> {
         match &self.credential {
             Credential::Password(_, password) => Some(ExpectedPassword {
+                is_chosen: password.is_chosen || self.is_inherited,
                 is_swapped: self
                     .rotation_state
                     .is_some_and(|rotation_state| rotation_state.is_swapped),
@@ -301,10 +306,13 @@ async fn prepare(
         Ok(access) => access,
         Err(step) => return Ok(Err(*step)),
     };
+    if let Some(step) = strimzi::check_name(resource, cluster_info.cluster.layout()) {
+        return Ok(Err(step));
+    }
     let name = resource.name_any();
     let api: Api<Secret> =
         Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
-    let found = match api.get_opt(&name).await {
+    let mut found = match api.get_opt(&name).await {
         Err(error) => return rejected(&name, error).map(Err),
         Ok(found) => found,
     };
@@ -312,20 +320,22 @@ async fn prepare(
     {
         return Ok(Err(step));
     }
+    let clients = cluster_info.cluster.layout().is_strimzi().then_some(&cluster_info.trust.clients);
+    let inherited = found.as_mut().filter(|_| clients.is_some());
+    let is_inherited = inherited.is_some_and(|it| strimzi::inherit(it, &rand::random()));
     let now = Timestamp::now().as_second();
     let (credential, rotation_state) =
         match resolve_credential(&api, cluster_info.trust, user, now, found.as_ref()).await? {
             Ok(resolved) => resolved,
             Err(step) => return Ok(Err(step)),
         };
-    let credential = make_distinct(credential, found.as_ref(), &in_kafka);
+    let credential = make_distinct(credential, found.as_ref().filter(|_| !is_inherited), &in_kafka);
     let mut desired = secret(resource, &access, &credential);
     let rotation_state = rotation_state.map(|rotation_state| {
         rotation_state.store(&mut desired);
         RotationSchedule::new(rotation_state, resource.spec.authentication.rotation.as_ref(), now)
     });
-    let has_stores = resource.spec.secret_template.as_ref().and_then(|it| it.pkcs12) != Some(false);
-    if has_stores && let Err(error) = keystores::add(&mut desired, found.as_ref(), rand::random) {
+    if let Err(error) = add_stores(resource, &mut desired, found.as_ref(), clients) {
         return Ok(Err(certificate_failed(&error)));
     }
     let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &desired));
@@ -341,8 +351,27 @@ async fn prepare(
         is_new,
         is_written,
         is_added,
+        is_inherited,
         rotation_state,
     }))
+}
+
+/// Adds the PKCS#12 stores and, given the CAs of the `clients`, the keys of Strimzi's Secrets.
+fn add_stores(
+    resource: &KafkaUser,
+    desired: &mut Secret,
+    found: Option<&Secret>,
+    clients: Option<&CaSet>,
+) -> Result<(), pkcs12::Error> {
+    if resource.spec.secret_template.as_ref().and_then(|it| it.pkcs12) != Some(false) {
+        let plain =
+            found.zip(clients).map(|(it, clients)| strimzi::without_client_cas(it, clients));
+        keystores::add(desired, plain.as_ref().or(found), rand::random)?;
+    }
+    if let Some(clients) = clients {
+        strimzi::add_keys(desired, clients);
+    }
+    Ok(())
 }
 
 /// Reuses the credential in the Secret if it is still valid, or creates a new one.
@@ -565,6 +594,7 @@ mod tests {
         keystores::add(&mut older, None, || [7; 32]).unwrap();
         let prepared = |secret: &Secret| PreparedSecret {
             credential: Credential::Token,
+            is_inherited: false,
             desired: secret.clone(),
             removal: None,
             store_removal: keystores::removal(&older, secret),

@@ -193,7 +193,10 @@ fn invalid_subject(resource: &KafkaUser) -> Option<UserStep> {
     if resource.spec.authentication.type_ != AuthenticationType::TlsExternal {
         return None;
     }
-    subject::problem(&resource.user_name())
+    let name = resource.user_name();
+    // That form depends on the cluster.
+    subject::problem(&name)
+        .filter(|_| super::strimzi::common_name(&name).is_none())
         .map(|message| UserStep::stall(Reason::InvalidSubject, message))
 }
 

@@ -75,6 +75,22 @@ spec:
           spec:
             description: The desired state of a Kafka cluster.
             properties:
+              adoption:
+                description: The progress of `barnabas adopt strimzi`. While it is set, the operator manages no topics, users or Services, and changes nothing that Apache Kafka could not read.
+                properties:
+                  foreignNodes:
+                    default: []
+                    description: The nodes that Strimzi runs. The operator neither starts nor stops them, nor the nodes of the same pool with lower IDs.
+                    items:
+                      format: int32
+                      type: integer
+                    maxItems: 1000
+                    type: array
+                  next:
+                    description: The node to be replaced next. The `Reconciling` condition has the reason `NodeMayStop` while that is safe.
+                    format: int32
+                    type: integer
+                type: object
               authentication:
                 description: 'Not supported: set tls: true and authentication on the listener.'
                 type: object
@@ -88,12 +104,25 @@ spec:
                 pattern: ^[-a-z0-9.]+$
                 type: string
               authorization:
-                description: 'Not supported: the acls of KafkaUsers apply on every listener with authentication.'
+                description: 'With `layout: Strimzi`, decides on all listeners whether ACLs apply, and to whom. Unauthenticated clients have only the ACLs of `ANONYMOUS`. A change restarts the nodes.'
+                properties:
+                  superUsers:
+                    description: The users that ACLs do not apply to, such as `admin`, `CN=admin` and `ANONYMOUS`.
+                    items:
+                      maxLength: 512
+                      minLength: 1
+                      pattern: ^[^;\x00-\x1f]+$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  type:
+                    default: simple
+                    description: Whether ACLs apply.
+                    enum:
+                    - simple
+                    - none
+                    type: string
                 type: object
-                x-kubernetes-preserve-unknown-fields: true
-                x-kubernetes-validations:
-                - message: 'authorization is not supported here: the acls of KafkaUsers apply on every listener with authentication'
-                  rule: 'false'
               balancing:
                 description: How the operator balances replicas and leaders across brokers.
                 properties:
@@ -423,6 +452,12 @@ spec:
                 x-kubernetes-validations:
                 - message: 'kafka is not supported here: convert Strimzi resources with barnabas import-strimzi'
                   rule: 'false'
+              layout:
+                description: The naming scheme of a cluster.
+                enum:
+                - Barnabas
+                - Strimzi
+                type: string
               listeners:
                 description: The listeners that clients connect to. Each is reachable at `<cluster>-bootstrap.<namespace>.svc:<port>`.
                 items:
@@ -440,6 +475,9 @@ spec:
                       minimum: 1.0
                       pattern: ^[1-9][0-9]{0,4}\+\{nodeId\}$
                       x-kubernetes-int-or-string: true
+                    allowPlaintext:
+                      description: Allows SCRAM authentication without TLS, also on a `nodePort` or `loadBalancer` listener. Anyone on the network path can then read and change records, take over a connection, and guess weak passwords offline. Rules out a rollback to Barnabas 0.4, which would ignore it.
+                      type: boolean
                     annotations:
                       additionalProperties:
                         maxLength: 4096
@@ -458,7 +496,7 @@ spec:
                       - message: 'auth is not supported here: set tls: true and authentication on the listener'
                         rule: 'false'
                     authentication:
-                      description: 'Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true`. By default, clients are not authenticated.'
+                      description: 'Requires clients to authenticate as KafkaUsers, whose ACLs then apply. Needs `tls: true` or `allowPlaintext`. By default, clients are not authenticated.'
                       properties:
                         authority:
                           description: 'Deprecated: use `clientCaSecretName`. If both are set, they must be equal.'
@@ -784,8 +822,10 @@ spec:
                     rule: '!(self.name in [''controller'', ''http'', ''replication''])'
                   - message: 'ports 8080, 9090 and 9091 are reserved (HTTP, controller, replication): choose another, such as 9092'
                     rule: '!(self.port in [8080, 9090, 9091])'
-                  - message: 'authentication needs tls: true, because unencrypted connections can be hijacked'
-                    rule: '!has(self.authentication) || (has(self.tls) && self.tls)'
+                  - message: 'authentication needs tls: true, because unencrypted connections can be hijacked. For SCRAM clients that cannot use TLS, see allowPlaintext'
+                    rule: '!has(self.authentication) || (has(self.tls) && self.tls) || (has(self.allowPlaintext) && self.allowPlaintext)'
+                  - message: 'allowPlaintext is only for a listener with SCRAM authentication, without tls, and not of type sni: remove it'
+                    rule: '!has(self.allowPlaintext) || !self.allowPlaintext || !(has(self.tls) && self.tls) && has(self.authentication) && self.authentication.type.startsWith(''scram-'') && (!has(self.type) || self.type != ''sni'')'
                   - message: 'an external listener without authentication would give any client full access: add tls: true and authentication'
                     rule: '!has(self.type) || self.type == ''internal'' || has(self.authentication)'
                   - message: host is required for type sni, optional for nodePort and not allowed otherwise; any external listener can set advertisedHost instead
@@ -1067,6 +1107,11 @@ spec:
                           x-kubernetes-validations:
                           - message: 'a broker needs a volume of 64Mi or more: write it like 20Gi or 500M, without a B'
                             rule: type(self) in [int] && self >= 67108864 || type(self) in [string] && quantity(self).compareTo(quantity('64Mi')) >= 0
+                        volumeId:
+                          description: 'With `layout: Strimzi`, the ID of the pool''s JBOD volume. The pods'' volume is then named `data-<ID>` instead of `data`, and so is the start of the PVCs'' names. Immutable.'
+                          format: int32
+                          minimum: 0.0
+                          type: integer
                       required:
                       - size
                       type: object
@@ -2500,18 +2545,22 @@ spec:
               rule: '!has(self.schemaRegistry) || !has(self.schemaRegistry.listener) || self.listeners.exists(l, l.name == self.schemaRegistry.listener)'
             - message: 'schemaRegistry uses the port 8081 and the name schema-registry: replace the listener that has either'
               rule: '!has(self.schemaRegistry) || self.listeners.all(l, l.port != 8081 && l.name != ''schema-registry'')'
+            - message: 'schemaRegistry would receive passwords unencrypted: set schemaRegistry.listener to a listener without allowPlaintext'
+              rule: '!has(self.schemaRegistry) || [has(self.schemaRegistry.listener) ? 0 : (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)].all(port, self.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext || l.port != port && (!has(self.schemaRegistry.listener) || l.name != self.schemaRegistry.listener)))'
             - message: 'this change would move schemaRegistry to another listener and its authentication: set schemaRegistry.listener to the listener that it should use'
               rule: '!has(self.schemaRegistry) || has(self.schemaRegistry.listener) || !has(oldSelf.schemaRegistry) || has(oldSelf.schemaRegistry.listener) || (oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : oldSelf.listeners.exists(l, has(l.authentication)) ? oldSelf.listeners.filter(l, has(l.authentication))[0].port : oldSelf.listeners[0].port) == (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)'
             - message: restProxy.listener must be the name of one of the listeners
               rule: '!has(self.restProxy) || !has(self.restProxy.listener) || self.listeners.exists(l, l.name == self.restProxy.listener)'
             - message: 'restProxy uses the port 8082 and the name rest-proxy: replace the listener that has either'
               rule: '!has(self.restProxy) || self.listeners.all(l, l.port != 8082 && l.name != ''rest-proxy'')'
+            - message: 'restProxy would receive passwords unencrypted: set restProxy.listener to a listener without allowPlaintext'
+              rule: '!has(self.restProxy) || [has(self.restProxy.listener) ? 0 : (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)].all(port, self.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext || l.port != port && (!has(self.restProxy.listener) || l.name != self.restProxy.listener)))'
             - message: 'this change would move restProxy to another listener and its authentication: set restProxy.listener to the listener that it should use'
               rule: '!has(self.restProxy) || has(self.restProxy.listener) || !has(oldSelf.restProxy) || has(oldSelf.restProxy.listener) || (oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : oldSelf.listeners.exists(l, has(l.authentication)) ? oldSelf.listeners.filter(l, has(l.authentication))[0].port : oldSelf.listeners[0].port) == (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)'
             - message: console.listener must name a listener with SCRAM authentication; for an oauth listener, use console.oidc
-              rule: '!has(self.console) || !has(self.console.listener) || self.listeners.exists(l, l.name == self.console.listener && has(l.authentication) && l.authentication.type in [''scram-sha-256'', ''scram-sha-512''])'
+              rule: '!has(self.console) || !has(self.console.listener) || self.listeners.exists(l, l.name == self.console.listener && has(l.tls) && l.tls && has(l.authentication) && l.authentication.type in [''scram-sha-256'', ''scram-sha-512''])'
             - message: console.oidc.listener must name a listener with authentication type oauth
-              rule: '!has(self.console) || !has(self.console.oidc) || self.listeners.exists(l, l.name == self.console.oidc.listener && has(l.authentication) && l.authentication.type in [''oauth''])'
+              rule: '!has(self.console) || !has(self.console.oidc) || self.listeners.exists(l, l.name == self.console.oidc.listener && has(l.tls) && l.tls && has(l.authentication) && l.authentication.type in [''oauth''])'
             - message: 'console uses the port 8083 and the name console: replace the listener that has either'
               rule: '!has(self.console) || self.listeners.all(l, l.port != 8083 && l.name != ''console'')'
           status:
@@ -3167,6 +3216,26 @@ spec:
           rule: '!(has(self.spec.caSecretName) || has(self.spec.authority)) || self.spec.listeners.exists(l, has(l.tls) && l.tls)'
         - message: 'caSecretName and its deprecated alias authority differ: remove authority'
           rule: '!has(self.spec.caSecretName) || !has(self.spec.authority) || self.spec.caSecretName == self.spec.authority'
+        - message: 'layout cannot change, because it names the volumes and addresses: restore it'
+          rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') == (has(oldSelf.spec.layout) && oldSelf.spec.layout == 'Strimzi') || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'LayoutMismatch'))
+        - message: 'storage.volumeId cannot change, because it names the PVCs: restore it'
+          rule: 'self.spec.nodePools.all(n, oldSelf.spec.nodePools.all(o, o.name != n.name || (has(o.storage.volumeId) ? o.storage.volumeId : -1) == (has(n.storage.volumeId) ? n.storage.volumeId : -1))) || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == ''LayoutMismatch''))'
+        - message: 'storage.volumeId requires layout: Strimzi'
+          rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') || self.spec.nodePools.all(p, !has(p.storage.volumeId))
+        - message: 'authorization requires layout: Strimzi. Otherwise the acls of KafkaUsers apply on every listener with authentication'
+          rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') || !has(self.spec.authorization)
+        - message: 'a restore needs an authorizer to revoke restored access: set authorization.type to simple'
+          rule: '!has(self.spec.restoreFrom) || !has(self.spec.authorization) || self.spec.authorization.type != ''none'''
+        - message: 'adoption requires layout: Strimzi and clusterId'
+          rule: '!has(self.spec.adoption) || (has(self.spec.layout) && self.spec.layout == ''Strimzi'') && has(self.spec.clusterId)'
+        - message: confirm the adoption before you set any of authority, caSecretName, console, defaultUserQuotas, extensions, formatVersion, hibernate, metadataVersion, restProxy, restoreFrom, schemaRegistry, tieredStorage
+          rule: '!has(self.spec.adoption) || !has(self.spec.authority) && !has(self.spec.caSecretName) && !has(self.spec.console) && !has(self.spec.defaultUserQuotas) && !has(self.spec.extensions) && !has(self.spec.formatVersion) && !(has(self.spec.hibernate) && self.spec.hibernate) && !has(self.spec.metadataVersion) && !has(self.spec.restProxy) && !has(self.spec.restoreFrom) && !has(self.spec.schemaRegistry) && !has(self.spec.tieredStorage)'
+        - message: adoption cannot be added to an existing cluster
+          rule: '!has(self.spec.adoption) || has(oldSelf.spec.adoption) || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == ''LayoutMismatch''))'
+        - message: 'Strimzi still runs nodes: keep adoption, and use barnabas adopt strimzi'
+          rule: has(self.spec.adoption) || !has(oldSelf.spec.adoption) || size(oldSelf.spec.adoption.foreignNodes) == 0
+        - message: 'the nodes, listeners and authorization must stay those of Strimzi: confirm the adoption first, or go back'
+          rule: '!has(self.spec.adoption) || !has(oldSelf.spec.adoption) || size(self.spec.listeners) == size(oldSelf.spec.listeners) && self.spec.listeners.all(n, oldSelf.spec.listeners.exists(o, o.port == n.port)) && size(self.spec.nodePools) == size(oldSelf.spec.nodePools) && self.spec.nodePools.all(n, oldSelf.spec.nodePools.exists(o, o.name == n.name && o.replicas == n.replicas && o.firstNodeId == n.firstNodeId)) && (has(self.spec.authorization) ? has(oldSelf.spec.authorization) && self.spec.authorization == oldSelf.spec.authorization : !has(oldSelf.spec.authorization))'
         - message: 'tieredStorage cannot be removed and its url cannot change, because the bucket may hold the only copy of records: to move, restore into a new cluster'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.tieredStorage) || !has(oldSelf.status.tieredStorage.url) || !has(oldSelf.spec.tieredStorage) || (has(self.spec.tieredStorage) && (self.spec.tieredStorage.url == oldSelf.status.tieredStorage.url || self.spec.tieredStorage.url == oldSelf.spec.tieredStorage.url))'
         - message: 'restoreFrom cannot be added to a cluster that has started: create a new KafkaCluster'

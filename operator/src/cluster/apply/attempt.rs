@@ -38,6 +38,7 @@ pub(super) fn in_kafka(request: &AdminRequest) -> String {
         AdminRequest::RaiseFormatVersion(level) => {
             format!("raise barnabas.format.version to {level}")
         }
+        AdminRequest::MakeQuorumDynamic => "raise kraft.version to 1".to_owned(),
         AdminRequest::SetExtensionsLevel(level) => {
             format!("set barnabas.extensions.version to {level}")
         }

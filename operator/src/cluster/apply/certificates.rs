@@ -2,8 +2,10 @@
 //!
 //! These Secrets are kept out of the plan because a plan may be printed.
 
+mod hosts;
 mod import;
 mod secrets;
+mod strimzi;
 
 pub(crate) use import::{discard_leftover_cas, import_cas};
 pub(crate) use secrets::update_ca_owner;
@@ -12,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_crds::cluster::{HttpApi, Listener, ListenerType};
+use barnabas_crds::cluster::{HttpApi, Layout, Listener};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use k8s_openapi::api::core::v1::Secret;
@@ -20,6 +22,7 @@ use kube::Client;
 use kube::api::Api;
 use tokio::time::Instant;
 
+use self::hosts::all_hosts;
 use self::secrets::{
     REPLACE, SecretData, ca_metadata, lossy_secret_data, read, secret_data, write,
 };
@@ -45,8 +48,6 @@ use crate::resource_metrics::CaExpiries;
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Warning period before a user-provided listener certificate expires, in seconds.
 const EXPIRY_WARNING_SECS: i64 = 14 * DAY;
-/// Maximum number of external hosts in a certificate before stale ones are dropped.
-const EXTERNAL_HOSTS_MAX: usize = 64;
 /// Secret keys of the private keys for [`NODES_CA`] and [`CLIENTS_CA`].
 const NODES_KEY: &str = "nodes-ca.key";
 const CLIENTS_KEY: &str = "clients-ca.key";
@@ -96,8 +97,9 @@ struct CertificateCheck {
     listeners: Vec<Listener>,
     http_apis: Vec<HttpApi>,
     parent_ca_secret: Option<String>,
-    /// The lifetimes, the DNS domain, and whether the CAs are deleted with the cluster.
-    options: (Lifetimes, Option<String>, bool),
+    /// The lifetimes, the DNS domain, whether the CAs are deleted with the cluster, and whether
+    /// they are still Strimzi's.
+    options: (Lifetimes, Option<String>, bool, bool),
     /// Hosts that external clients connect to.
     external: BTreeSet<String>,
     at: Instant,
@@ -249,8 +251,8 @@ impl Certificates {
     }
 }
 
-fn options(spec: &Spec) -> (Lifetimes, Option<String>, bool) {
-    (spec.lifetimes, spec.dns_domain.clone(), spec.deletes_claims())
+fn options(spec: &Spec) -> (Lifetimes, Option<String>, bool, bool) {
+    (spec.lifetimes, spec.dns_domain.clone(), spec.deletes_claims(), spec.adoption.is_some())
 }
 
 impl Expiry {
@@ -355,8 +357,15 @@ async fn reconcile_cas(
     let metadata = ca_metadata(client, spec, found.as_ref()).await?;
     let annotations = found.as_ref().and_then(|secret| secret.metadata.annotations.as_ref());
     let annotation = annotations.and_then(|annotations| annotations.get(REPLACE)).cloned();
-    let entries = match found {
-        Some(found) => secret_data(found),
+    let annotation = annotation.filter(|_| spec.adoption.is_none());
+    let stored = found.map(secret_data);
+    let imported = match strimzi::import(client, spec, stored.as_ref()).await? {
+        Ok(imported) => imported,
+        Err(conflict) => return Ok(Err(conflict)),
+    };
+    let is_imported = imported.is_some();
+    let entries = match imported.or(stored) {
+        Some(entries) => entries,
         // The node Secret has the same CA certificates, without the private keys.
         None => match read(client, spec, &spec.tls_secret()).await? {
             Ok(found) => found.map(secret_data).unwrap_or_default(),
@@ -376,7 +385,7 @@ async fn reconcile_cas(
         Err(error) => return Ok(Err(corrupt(&name, &error))),
     };
     let RenewedCas { nodes, clients, replacement, has_changed } = renewed;
-    if has_changed {
+    if has_changed || is_imported {
         let entries = [
             (NODES_CA, nodes.certificates()),
             (NODES_KEY, nodes.keys().reveal().to_owned()),
@@ -390,6 +399,7 @@ async fn reconcile_cas(
         let replacement = replacement.map(|it| it.to_string());
         tracing::info!(cluster = spec.name, replacement, "updated the cluster CAs");
     }
+    strimzi::publish(client, spec, [&nodes, &clients]).await?;
     Ok(Ok(ClusterTrust { nodes, clients, listeners: SecretData::new() }))
 }
 
@@ -418,6 +428,11 @@ fn renewed(
         let cas = CaSet::parse(text(certificates), text(key))?;
         let mut cas = cas.with_chains(text(chain)).with_lifetimes(spec.lifetimes);
         let name = format!("{}-{purpose}", spec.name);
+        // Strimzi's nodes would not trust a successor.
+        if spec.adoption.is_some() {
+            return Ok(cas);
+        }
+        has_changed |= cas.extend_imported(now)?;
         if annotation.is_some_and(CaRotation::is_requested) {
             cas.add(&name, now)?;
         }
@@ -427,8 +442,10 @@ fn renewed(
         }
         Ok::<_, pki::Error>(cas)
     };
-    let mut nodes = renewed([NODES_CA, NODES_KEY, NODES_CHAIN], "nodes")?;
-    let mut clients = renewed([CLIENTS_CA, CLIENTS_KEY, CLIENTS_CHAIN], "clients")?;
+    let mut nodes = renewed([NODES_CA, NODES_KEY, NODES_CHAIN], "nodes")?
+        .with_organization(spec.layout.node_organization());
+    let mut clients = renewed([CLIENTS_CA, CLIENTS_KEY, CLIENTS_CHAIN], "clients")?
+        .with_organization(spec.layout.client_organization());
     let has_cas = |key: &str, all: &CaSet| node_data.get(key) == Some(&all.certificates());
     let before = annotation.and_then(CaRotation::parse);
     let leaf = node_data.get(NODE).and_then(|text| Identity::parse(text));
@@ -526,7 +543,8 @@ async fn reconcile_node_secret(
     let mut listener_data =
         console::secret_entries(spec, current, keeps_old, provided, &rand::random());
     let external = external | &console::hosts(spec, &before);
-    let (subject, hosts) = (spec.node_subject(), all_hosts(spec, &external, before));
+    let ([subject, _], hosts) =
+        (spec.layout.subjects(&spec.name), all_hosts(spec, &external, before));
     let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
     let leaf = match leaf {
         Some(leaf) => leaf,
@@ -561,54 +579,16 @@ async fn reconcile_node_secret(
 fn identity(spec: &Spec, nodes: &CaSet, node_data: &Identity, now: i64) -> Result<Tls, Conflict> {
     let secret = spec.ca_secret();
     let leaf = if nodes.is_signer_trusted(now) {
-        nodes.issue(&spec.operator_subject(), &[], now)
+        nodes.issue(&spec.layout.subjects(&spec.name)[1], &[], now)
     } else {
         Ok(node_data.clone())
     };
     let leaf = leaf.map_err(|error| corrupt(&secret, &error))?;
     let server = format!("{}.{}.svc", spec.headless_service(), spec.namespace);
-    let tls = Tls::new(&leaf, &nodes.certificates(), &server);
+    let usual = Layout::default().headless_service(&spec.name);
+    let tls = Tls::new(&leaf, &nodes.certificates(), &server)
+        .map(|tls| tls.with_service(usual, spec.headless_service()));
     tls.map_err(|error| Conflict::CorruptSecret { secret, why: error.to_string() })
-}
-
-/// Returns the in-cluster DNS names of the nodes. Never remove a name: running brokers reject a
-/// certificate that lacks a name of its predecessor.
-fn hosts(spec: &Spec) -> Vec<String> {
-    let (nodes, bootstrap) = (spec.headless_service(), spec.bootstrap_service());
-    let namespace = &spec.namespace;
-    let mut hosts = Vec::new();
-    for service in [format!("*.{nodes}"), nodes, bootstrap] {
-        let host = format!("{service}.{namespace}.svc");
-        hosts.extend([format!("{host}.cluster.local"), host, format!("{service}.{namespace}")]);
-        hosts.push(service);
-    }
-    hosts
-}
-
-/// Returns [`hosts`] plus the external hosts. Hosts in `before` are kept, because a restarting node
-/// briefly has no address and may be the only node.
-fn all_hosts(spec: &Spec, external: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
-    let mut all = hosts(spec);
-    // Includes the names under earlier DNS domains.
-    let services = || all.iter().filter(|host| host.strip_suffix(".svc").is_some());
-    let is_qualified = |host: &&String| services().any(|it| host.starts_with(&format!("{it}.")));
-    let mut qualified: BTreeSet<String> = before.iter().filter(is_qualified).cloned().collect();
-    if let Some(domain) = &spec.dns_domain {
-        qualified.extend(services().map(|host| format!("{host}.{domain}")));
-    }
-    qualified.retain(|host| !all.contains(host));
-    all.extend(qualified);
-    // The console's names stay even after it is disabled: see `hosts`.
-    if spec.listeners.iter().all(|listener| listener.effective_type() == ListenerType::Internal)
-        && !external.contains(console::LOCALHOST)
-    {
-        return all;
-    }
-    let is_external = |host: &String| !all.contains(host);
-    let previous_hosts: BTreeSet<String> = before.into_iter().filter(is_external).collect();
-    let both: BTreeSet<String> = external.union(&previous_hosts).cloned().collect();
-    all.extend(if both.len() > EXTERNAL_HOSTS_MAX { external.clone() } else { both });
-    all
 }
 
 fn corrupt(secret: &str, error: &pki::Error) -> Conflict {
@@ -620,6 +600,7 @@ mod tests {
     use k8s_openapi::ByteString;
     use serde_json::json;
 
+    use super::hosts::hosts;
     use super::*;
     use crate::cluster::fixtures::cluster;
 
@@ -658,11 +639,11 @@ mod tests {
         let alone = all_hosts(&target, &BTreeSet::new(), first.clone());
         assert_eq!(alone, first, "hosts should be kept while the only broker restarts");
         let many: BTreeSet<String> =
-            (0..EXTERNAL_HOSTS_MAX).map(|id| format!("10.0.1.{id}")).collect();
+            (0..hosts::EXTERNAL_HOSTS_MAX).map(|id| format!("10.0.1.{id}")).collect();
         let third = all_hosts(&target, &many, second);
         assert_eq!(
             third.len(),
-            internal_hosts.len() + EXTERNAL_HOSTS_MAX,
+            internal_hosts.len() + hosts::EXTERNAL_HOSTS_MAX,
             "stale hosts are dropped at the limit"
         );
         assert_eq!(all_hosts(&internal_only, &BTreeSet::new(), third), internal_hosts);

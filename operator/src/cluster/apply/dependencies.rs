@@ -12,7 +12,7 @@ use crate::cluster::plan::addresses::serves_in_cluster;
 use crate::cluster::plan::auto_join::runs_current_template;
 use crate::cluster::plan::step::{AdminRequest, KubeAction, PlanStep};
 use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::resources::{BUDGET, RESTART, endpoints, listeners, routes};
+use crate::cluster::resources::{BUDGET, RESTART, endpoints, routes};
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
@@ -83,6 +83,7 @@ pub(crate) fn waits_for(
                 AdminRequest::Cordon { .. }
                 | AdminRequest::RaiseMetadataVersion(_)
                 | AdminRequest::RaiseFormatVersion(_)
+                | AdminRequest::MakeQuorumDynamic
                 | AdminRequest::SetExtensionsLevel(_)
                 | AdminRequest::RemoveVoter { .. },
             ),
@@ -116,7 +117,7 @@ fn is_independent_service(object: &Rendered, spec: &Spec, observed: &Observed) -
         None => {
             // An address from the spec is advertised even if no Service leads to it.
             let is_fixed = endpoint.host().is_some() && endpoint.port().is_some();
-            let name = listeners::name_of(endpoint.listener);
+            let name = spec.layout.listener_name(endpoint.listener);
             let cuts_off_clients =
                 is_fixed && observed.pods.values().any(|pod| serves_in_cluster(pod, &name));
             let exists = id - pool.first_node_id < observed.replicas(pool).unwrap_or_default();

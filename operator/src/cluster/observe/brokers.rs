@@ -133,14 +133,18 @@ async fn query(
     let names = [defaults::MANAGED, &dynamic::NAMES, &dynamic::BACKUP_RETENTION].concat();
     let defaults = admin.defaults(&names).await?;
     let levels = match quorum.leader {
-        Some(_) => admin.feature_levels(spec.extensions).await.unwrap_or_default(),
-        None => None,
+        Some(_) if spec.adoption.is_none() => {
+            admin.feature_levels(spec.extensions).await.unwrap_or_default()
+        }
+        _ => None,
     };
     let [metadata_levels, format_levels, extension_levels] =
         levels.map(|all| all.map(Some)).unwrap_or_default();
     let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.supports_tls().await?;
+    let has_static_quorum = spec.layout.is_strimzi() && !admin.has_dynamic_quorum().await?;
     Ok(KafkaState {
+        has_static_quorum,
         brokers,
         partitions,
         reassignments,

@@ -34,7 +34,7 @@ pub(super) async fn read(
     let mut claims = Claims::default();
     for pool in &cluster.spec.node_pools {
         for id in pool.first_node_id..pool.first_node_id + pool.replicas {
-            let claim = claim_name(&set_name(&name, &pool.name), id);
+            let claim = claim_name(pool.storage.volume_id, &set_name(&name, &pool.name), id);
             let found = if listed.contains(&claim) { None } else { api.get_opt(&claim).await? };
             // The operator replaces unbound PVCs, but a user's may have a data source.
             match found.filter(|it| !it.labels().contains_key(labels::CLUSTER)) {

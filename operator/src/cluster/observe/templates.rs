@@ -11,7 +11,6 @@ use kube::api::{Api, PostParams};
 use kube::{Resource, ResourceExt};
 
 use crate::cluster::plan::auto_join::runs_current_template;
-use crate::cluster::resources::pod::DATA_VOLUME;
 use crate::cluster::retry::is_final;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::apply::may_fit_quota;
@@ -68,14 +67,16 @@ async fn dry_run(
         ..ObjectMeta::default()
     };
     let mut pod = Box::new(Pod { metadata, spec: template.spec.clone(), status: None });
+    let claims = set.spec.iter().flat_map(|it| it.volume_claim_templates.iter().flatten());
+    let volume: String = claims.take(1).map(ResourceExt::name_any).collect();
     let claim = PersistentVolumeClaimVolumeSource {
-        claim_name: format!("{DATA_VOLUME}-{}", predecessor.name_any()),
+        claim_name: format!("{volume}-{}", predecessor.name_any()),
         read_only: None,
     };
     let volumes = pod.spec.get_or_insert_default().volumes.get_or_insert_default();
-    volumes.retain(|it| it.name != DATA_VOLUME);
+    volumes.retain(|it| it.name != volume);
     volumes.push(Volume {
-        name: DATA_VOLUME.to_owned(),
+        name: volume,
         persistent_volume_claim: Some(claim),
         ..Volume::default()
     });

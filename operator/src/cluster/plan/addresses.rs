@@ -46,7 +46,12 @@ fn external_address(
         endpoint.port().map_or_else(|| node_port(&service()?), |it| u16::try_from(it).ok())?;
     let host = endpoint.host().or_else(|| match endpoint.listener.effective_type() {
         ListenerType::NodePort => host_of(pod?, observed),
-        ListenerType::LoadBalancer => load_balancer_host(endpoint.listener, port, &service()?, pod),
+        ListenerType::LoadBalancer => load_balancer_host(
+            &spec.layout.listener_name(endpoint.listener),
+            port,
+            &service()?,
+            pod,
+        ),
         ListenerType::Internal | ListenerType::Sni => None,
     })?;
     Some((host, port))
@@ -95,7 +100,7 @@ pub(super) fn earlier_addresses<'a>(spec: &'a Spec, observed: &Observed) -> Earl
     for listener in
         spec.listeners.iter().filter(|it| it.effective_type() == ListenerType::LoadBalancer)
     {
-        let name = listeners::name_of(listener);
+        let name = spec.layout.listener_name(listener);
         let pods =
             || brokers(listener).filter_map(|(it, pod)| Some((it, observed.pods.get(&pod)?)));
         let advertised_node_port = |(endpoint, pod): (_, &Pod)| {
@@ -121,13 +126,12 @@ pub(super) fn earlier_addresses<'a>(spec: &'a Spec, observed: &Observed) -> Earl
 /// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers
 /// the advertised host to avoid a restart.
 fn load_balancer_host(
-    listener: &Listener,
+    name: &str,
     port: u16,
     service: &Service,
     pod: Option<&Pod>,
 ) -> Option<String> {
     let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
-    let name = listeners::name_of(listener);
     let is_advertised = |host: &&str| {
         let address = format!("{name}://{}", join_host_port(host, port));
         annotation.is_some_and(|annotation| contains_address(annotation, &address))
@@ -269,7 +273,7 @@ pub(crate) fn address_actions(target: &Target, observed: &Observed) -> Vec<KubeA
 /// Marks brokers for a restart if they advertise outdated addresses.
 pub(crate) fn mark_outdated(nodes: &mut [Node], target: &Target, observed: &Observed) {
     let earlier = earlier_addresses(target, observed);
-    for (id, pool) in dynamic_brokers(target) {
+    for (id, pool) in dynamic_brokers(target).filter(|(id, pool)| !pool.is_foreign(*id)) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
         if pod.phase != PodState::Ready || pod.outdated.is_some() {

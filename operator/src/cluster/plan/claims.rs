@@ -18,6 +18,9 @@ use crate::k8s::pods::is_serving;
 
 /// Returns the steps that run before anything can block the reconciliation.
 pub(crate) fn steps(spec: &Spec, observed: &Observed) -> Vec<PlanStep> {
+    if spec.adoption.is_some() {
+        return Vec::new();
+    }
     let sets = observed.stateful_sets.values().filter(|set| deletes_claims(set)).map(|set| {
         let policy = json!({"whenDeleted": "Retain", "whenScaled": "Retain"});
         let patch = json!({"spec": {"persistentVolumeClaimRetentionPolicy": policy}});

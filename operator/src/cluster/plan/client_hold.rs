@@ -29,7 +29,8 @@ pub(super) fn desired(spec: &Spec, target: &Target, state: &ClusterState) -> Opt
         return current(spec, state);
     }
     let token = state.observed.at.as_millisecond().to_string();
-    (target.quorum_formed && target.has_users()).then_some(ClientHold { token, is_released: false })
+    (target.quorum_formed && target.has_users() && target.adoption.is_none())
+        .then_some(ClientHold { token, is_released: false })
 }
 
 /// Returns the token for whose release the brokers wait.

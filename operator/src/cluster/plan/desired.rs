@@ -48,6 +48,7 @@ pub(super) fn desired_state(spec: &Spec, state: &ClusterState) -> Result<Desired
     }
     let excluded = excluded.or(tls_migration::exclude_conflicting(&mut target, observed, live)?);
     target.quorum_formed |= quorum::formed_before(observed);
+    target.static_voters = quorum::static_voters(&target, observed);
     let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut target, state);
     target.budget = budget::desired(&target, state);
     target.demoted = healing::demoted(&target, state);

@@ -36,10 +36,10 @@ pub(crate) fn status(
     kind: HttpApiKind,
 ) -> Option<HttpApiStatus> {
     let (_, listener) = target.served_apis().find(|(api, _)| api.kind == kind)?;
-    let name = listeners::name_of(listener);
+    let name = target.layout.listener_name(listener);
     running_listeners(target, observed, kind.config).all(|it| it == Some(&name)).then(|| {
         HttpApiStatus {
-            url: kind.url(&target.namespace, &target.name, listener),
+            url: kind.url(&target.namespace, &target.bootstrap_service(), listener),
             listener: listener.name.clone(),
         }
     })

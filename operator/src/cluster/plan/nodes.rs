@@ -32,7 +32,8 @@ pub(crate) fn nodes(target: &Target, observed: &Observed) -> Vec<Node> {
                 outdated: outdated
                     .map(|(set, _)| restart_reason(target, set, pod))
                     .or(requested_restart(pod))
-                    .or(auto_join::restart_reason(target, id, pod).filter(|_| pool.controller)),
+                    .or(auto_join::restart_reason(target, id, pod).filter(|_| pool.controller))
+                    .filter(|_| !pool.is_foreign(id)),
             }
         });
         Node {

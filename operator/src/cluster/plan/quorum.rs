@@ -7,9 +7,9 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::roll::Node;
-use super::step::KubeAction;
+use super::step::{AdminRequest, KubeAction, PlanStep};
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::{QUORUM_FORMED, VOTES_IN};
+use crate::cluster::resources::{self, QUORUM_FORMED, VOTES_IN, static_voters_of};
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
@@ -21,6 +21,24 @@ pub(crate) fn formed_before(observed: &Observed) -> bool {
     observed.claims.values().any(is_marked)
 }
 
+/// Returns the voters that the nodes need in their configs. Existing volumes of Strimzi's layout
+/// have a static quorum, until [`marks`] has found it dynamic.
+pub(super) fn static_voters(target: &Target, observed: &Observed) -> Option<String> {
+    if !target.layout.is_strimzi() || formed_before(observed) {
+        return None;
+    }
+    // The list must not follow the spec: all nodes need the same one.
+    let recorded = observed.objects.values().find_map(static_voters_of).map(str::to_owned);
+    recorded.or_else(|| target.requested_id.is_some().then(|| resources::static_voters(target)))
+}
+
+/// Makes an adopted quorum dynamic, once all voters have caught up.
+pub(super) fn upgrade(live: Option<&KafkaState>) -> Option<PlanStep> {
+    let quorum = &live.filter(|it| it.has_static_quorum)?.quorum;
+    let is_ready = quorum.leader.is_some() && quorum.voters.values().all(|it| *it);
+    is_ready.then_some(PlanStep::Kafka(AdminRequest::MakeQuorumDynamic))
+}
+
 /// Returns updates to the voter annotations of controller PVCs. Lagging voters are left unchanged.
 #[must_use]
 pub(crate) fn marks(
@@ -28,6 +46,7 @@ pub(crate) fn marks(
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Vec<KubeAction> {
+    let live = live.filter(|live| !live.has_static_quorum);
     let Some(live) = live.filter(|live| target.quorum_formed && live.quorum.leader.is_some())
     else {
         return Vec::new();
@@ -80,7 +99,11 @@ pub(crate) fn metadata_loss(
     live: Option<&KafkaState>,
 ) -> Option<String> {
     let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
-    if has_leader || !formed_before(observed) && !target.quorum_formed {
+    // The PVCs of a static quorum have no marks.
+    if has_leader
+        || target.static_voters.is_some()
+        || !formed_before(observed) && !target.quorum_formed
+    {
         return None;
     }
     let voters = if target.known_voters.is_empty() { &target.voters } else { &target.known_voters };

@@ -49,7 +49,7 @@ pub(crate) fn exemption(target: &Target, live: Option<&KafkaState>) -> Option<Ad
 /// The users of the nodes and of the operator.
 #[must_use]
 pub(crate) fn exempt_users(spec: &Spec) -> [String; 2] {
-    [spec.node_subject(), spec.operator_subject()].map(|subject| format!("CN={subject}"))
+    spec.layout.subjects(&spec.name).map(|subject| spec.layout.node_principal(&subject))
 }
 
 /// Returns the keys of the default quotas that `user_quotas` does not override.

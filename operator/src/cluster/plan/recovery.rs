@@ -1,11 +1,13 @@
 //! Checks a spec against the volumes that already exist. No I/O.
 
+use barnabas_crds::cluster::STRIMZI_CLUSTER;
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::quorum::formed_before;
 use super::unbound_claims::never_bound;
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::VOTES_IN;
+use crate::cluster::resources::{CLUSTER_ID, VOTES_IN};
 use crate::cluster::spec::{Pool, Spec};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
@@ -25,6 +27,32 @@ pub(crate) fn check_id(spec: &Spec, state: &ClusterState) -> Option<Conflict> {
     let disk =
         claims.find(|it| !observed.claims.contains_key(it) && !observed.unbound.contains(it))?;
     Some(Conflict::MissingVolume { disk })
+}
+
+/// Keeps the operator from formatting Strimzi's volumes, or from renaming what exists.
+pub(crate) fn check_layout(spec: &Spec, observed: &Observed) -> Option<Conflict> {
+    let is_renamed = |pool: &&Pool| {
+        let set = observed.stateful_sets.get(&pool.full_name).and_then(|it| it.spec.as_ref());
+        set.is_some_and(|set| {
+            let mut claims = set.volume_claim_templates.iter().flatten();
+            set.service_name.as_ref().is_some_and(|it| *it != spec.headless_service())
+                || claims.any(|it| it.name_any() != pool.volume())
+        })
+    };
+    let is_misread = |(name, claim): &(&String, &PersistentVolumeClaim)| {
+        let is_unknown =
+            spec.requested_id.is_none() && !claim.annotations().contains_key(CLUSTER_ID);
+        let has_other_name = |pool: &Pool| {
+            parse_claim(name).is_some_and(|(set, _)| set == pool.full_name)
+                && pool.node_of_claim(name).is_none()
+        };
+        spec.pools.iter().any(has_other_name)
+            || claim.labels().contains_key(STRIMZI_CLUSTER)
+                && (!spec.layout.is_strimzi() || is_unknown)
+    };
+    let set = spec.pools.iter().find(is_renamed).map(|it| format!("StatefulSet {}", it.full_name));
+    let claim = || observed.claims.iter().find(is_misread).map(|(name, _)| format!("PVC {name}"));
+    set.or_else(claim).map(|object| Conflict::Layout { object })
 }
 
 /// Whether the cluster starts with a new identity, as opposed to continuing on existing data.

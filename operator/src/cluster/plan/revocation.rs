@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::PodTemplateSpec;
 
 use super::pod_change::{Properties, properties};
 use crate::cluster::resources::console;
-use crate::cluster::resources::listeners::{CONTROLLER, REPLICATION};
+use crate::cluster::resources::listeners::is_for_clients;
 use crate::cluster::resources::pod::template;
 use crate::cluster::spec::Pool;
 use crate::cluster::state::observed::Observed;
@@ -52,13 +52,12 @@ pub(super) fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {
     client_listeners(old).any(is_restricted)
         || HttpApiKind::ALL.into_iter().any(|api| is_withdrawn(api.config))
         || [console::OAUTH_LISTENER, console::ACTIONS].into_iter().any(is_withdrawn)
-        || trusts_anonymous(old) && !trusts_anonymous(new)
+        || loses_super_user(old, new)
 }
 
 fn client_listeners<'a>(properties: &Properties<'a>) -> impl Iterator<Item = &'a str> {
     let sockets = properties.get("listeners").copied().unwrap_or_default().split(',');
-    let names = sockets.filter_map(|socket| Some(socket.split_once(':')?.0));
-    names.filter(|name| ![CONTROLLER, REPLICATION].contains(name))
+    sockets.filter(|it| is_for_clients(it)).filter_map(|socket| Some(socket.split_once(':')?.0))
 }
 
 fn authentication<'a>(properties: &Properties<'a>, listener: &str) -> Properties<'a> {
@@ -67,8 +66,14 @@ fn authentication<'a>(properties: &Properties<'a>, listener: &str) -> Properties
     own.filter(|(name, _)| AUTHENTICATION.iter().any(|it| name.starts_with(it))).collect()
 }
 
-fn trusts_anonymous(properties: &Properties<'_>) -> bool {
-    properties.get("super.users").is_none_or(|users| users.contains("User:ANONYMOUS"))
+/// Without the config, there is no authorizer and all users are super users.
+fn loses_super_user(old: &Properties<'_>, new: &Properties<'_>) -> bool {
+    let Some(new) = new.get("super.users") else { return false };
+    let is_lost = |user: &str| new.split(';').all(|it| it != user);
+    match old.get("super.users") {
+        Some(old) => old.split(';').any(is_lost),
+        None => is_lost("User:ANONYMOUS"),
+    }
 }
 
 #[cfg(test)]

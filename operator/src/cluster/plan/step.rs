@@ -203,6 +203,8 @@ pub(crate) enum AdminRequest {
     Configure(Box<ConfigUpdate>),
     RaiseMetadataVersion(MetadataVersion),
     RaiseFormatVersion(i16),
+    /// Raises `kraft.version` to 1.
+    MakeQuorumDynamic,
     SetExtensionsLevel(i16),
     /// Changes the default user quotas.
     SetDefaultQuotas {
@@ -255,6 +257,7 @@ impl AdminRequest {
             }
             Self::Configure(update) => update.title(),
             Self::RaiseMetadataVersion(version) => format!("raised metadata.version to {version}"),
+            Self::MakeQuorumDynamic => "raised kraft.version to 1".to_owned(),
             Self::SetExtensionsLevel(level) => {
                 format!("set barnabas.extensions.version to {level}")
             }

@@ -60,7 +60,7 @@ pub(crate) fn progress(
 #[must_use]
 pub(crate) fn stage(spec: &Spec, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
     // A restore needs the authorizer, which plaintext nodes do not have.
-    let needs_tls = spec.has_tls() || spec.has_restore_source();
+    let needs_tls = spec.needs_tls() || spec.has_restore_source();
     let is_plaintext = !needs_tls && (spec.plaintext_nodes || !may_have_tls(spec, observed, live));
     let desired = if is_plaintext { TlsStage::Plaintext } else { TlsStage::TlsOnly };
     let before = spec.pools.iter().filter_map(|pool| observed.replicas(pool));
@@ -109,7 +109,7 @@ fn may_have_tls(spec: &Spec, observed: &Observed, live: Option<&KafkaState>) -> 
 #[must_use]
 pub(crate) fn can_run_without_certificates(spec: &Spec, observed: &Observed) -> bool {
     let stages: Vec<TlsStage> = stages(observed).collect();
-    !spec.has_tls()
+    !spec.needs_tls()
         && !stages.is_empty()
         && stages.iter().all(|stage| *stage == TlsStage::Plaintext)
 }
@@ -133,10 +133,11 @@ pub(crate) fn exclude_conflicting(
         return Ok(None);
     }
     let conflict = Conflict::OldImage { image: target.image.clone() };
-    if target.listeners.iter().all(Listener::has_tls) {
+    let is_secured = |it: &Listener| it.has_tls() || it.authentication.is_some();
+    if target.listeners.iter().all(is_secured) {
         return Err(conflict);
     }
-    target.listeners.retain(|listener| !listener.has_tls());
+    target.listeners.retain(|listener| !is_secured(listener));
     target.stage = TlsStage::Plaintext;
     Ok(Some(conflict))
 }

@@ -15,7 +15,7 @@ use super::step::KubeAction;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::spec::Pool;
 use crate::cluster::state::observed::Observed;
-use crate::cluster::state::volumes::parse_claim;
+use crate::cluster::state::volumes::{claim_of_pod, parse_claim, pod_of_claim};
 use crate::cluster::target::Target;
 use crate::k8s::quantity;
 
@@ -47,7 +47,7 @@ pub(super) fn bound_claims(set: &str, observed: &Observed) -> BTreeSet<String> {
     let claims = claims.map(|(name, _)| name.clone()).chain(observed.terminating.iter().cloned());
     let is_scheduled = |pod: &Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name.is_some());
     let pods = observed.pods.iter().filter(|(_, pod)| is_scheduled(pod));
-    let names = claims.chain(pods.map(|(name, _)| format!("data-{name}")));
+    let names = claims.chain(pods.map(|(name, pod)| claim_of_pod(name, pod)));
     names.filter(|name| belongs_to(name, set)).collect()
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn delete_mismatched(
 /// Returns the action that deletes an unbound PVC and its pending pod.
 fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> KubeAction {
     let name = claim.name_any();
-    let pod = name.strip_prefix("data-").and_then(|pod| observed.pods.get(pod));
+    let pod = pod_of_claim(&name).and_then(|pod| observed.pods.get(pod));
     let pod = pod.filter(|pod| pod.spec.as_ref().is_none_or(|spec| spec.node_name.is_none()));
     KubeAction::DropClaim {
         uid: claim.uid().unwrap_or_default(),
@@ -99,8 +99,9 @@ pub(crate) fn abandoned(
     let (mut steps, mut conflict) = (Vec::new(), None);
     for (uid, name) in &observed.sets {
         let pool = target.pools.iter().find(|pool| pool.full_name == *name);
-        if pool.is_some_and(|pool| has_same_first_id(pool, observed) && keeps_roles(pool, observed))
-        {
+        if pool.is_some_and(|pool| {
+            has_same_first_id(target, pool, observed) && keeps_roles(pool, observed)
+        }) {
             continue;
         }
         let (set, uid) = (name.clone(), uid.clone());
@@ -118,7 +119,13 @@ pub(crate) fn abandoned(
 }
 
 /// Whether the pool's first node ID is unchanged.
-fn has_same_first_id(pool: &Pool, observed: &Observed) -> bool {
+fn has_same_first_id(target: &Target, pool: &Pool, observed: &Observed) -> bool {
+    // The StatefulSet may still start above the nodes that Strimzi ran.
+    if target.layout.is_strimzi()
+        && let Some(recorded) = observed.recorded_pool(&pool.full_name)
+    {
+        return recorded.first_node_id == pool.first_node_id;
+    }
     let set = observed.stateful_sets.get(&pool.full_name).and_then(|set| set.spec.as_ref());
     set.is_none_or(|spec| {
         let start = spec.ordinals.as_ref().and_then(|ordinals| ordinals.start);

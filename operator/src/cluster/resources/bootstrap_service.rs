@@ -7,7 +7,8 @@ use crate::cluster::target::Target;
 
 /// The bootstrap Service.
 pub(super) fn build(target: &Target) -> Service {
-    let ports = target.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
+    let ports =
+        target.listeners.iter().map(|listener| (target.layout.port_name(listener), listener.port));
     Service {
         metadata: super::with_custom(
             super::metadata(target, &target.bootstrap_service(), None),

@@ -17,7 +17,7 @@ const NODE_PORTS: std::ops::RangeInclusive<i32> = 30_000..=32_767;
 pub(super) fn build(target: &Target, endpoint: Endpoint<'_>) -> Service {
     let Endpoint { listener, broker } = endpoint;
     let listener_type = listener.effective_type();
-    let mut port = headless_service::port((listener.name.clone(), listener.port));
+    let mut port = headless_service::port((target.layout.port_name(listener), listener.port));
     match listener_type {
         ListenerType::NodePort => {
             port.node_port = broker.and_then(|(id, _)| node_port(listener, id));

@@ -14,6 +14,8 @@ use crate::cluster::target::Target;
 pub(super) const CONTROLLERS: &str = "controllers";
 /// Key of the initial voters. Empty once the quorum has formed.
 pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
+/// Key of the voters of an adopted quorum. Empty once the metadata log lists them.
+pub(super) const STATIC_VOTERS: &str = "static-voters";
 /// Key that records the `metadata.version` with which the cluster was created.
 const INITIAL_VERSION: &str = "initial-metadata-version";
 /// Key that records the bucket settings that have passed their check.
@@ -26,6 +28,9 @@ pub(super) fn build(target: &Target, pool: &Pool) -> ConfigMap {
     let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(target))]);
     if pool.controller {
         data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(target));
+    }
+    if target.layout.is_strimzi() {
+        data.insert(STATIC_VOTERS.to_owned(), target.static_voters.clone().unwrap_or_default());
     }
     if let Some(version) = &target.initial_metadata_version {
         data.insert(INITIAL_VERSION.to_owned(), version.clone());
@@ -44,6 +49,11 @@ pub(super) fn build(target: &Target, pool: &Pool) -> ConfigMap {
 pub(crate) fn voters_of(config_map: &Value) -> Vec<&str> {
     let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
     text.split(',').filter_map(|voter| voter.split_once('@')?.1.split('.').next()).collect()
+}
+
+/// Returns the voters of a static quorum in a pool's ConfigMap.
+pub(crate) fn static_voters_of(config_map: &Value) -> Option<&str> {
+    config_map["data"][STATIC_VOTERS].as_str().filter(|it| !it.is_empty())
 }
 
 /// Returns the bucket settings in a pool's ConfigMap.

@@ -6,7 +6,6 @@ use barnabas_crds::cluster::{ClientSecretRef, Console, ConsoleIdentity, ConsoleO
 use barnabas_security::sasl::{Secret, random_text};
 use serde_json::json;
 
-use super::listeners::name_of;
 use super::security::MOUNT;
 use crate::cluster::spec::Spec;
 use crate::fingerprint;
@@ -39,7 +38,7 @@ pub(super) fn properties(spec: &Spec, console: &Console) -> BTreeMap<String, Str
         ("console.session.timeout.ms", timeout_ms.map(|it| it.to_string())),
         ("console.url", console.url.clone()),
         (ACTIONS, Some(actions.join(","))),
-        (OAUTH_LISTENER, listener.map(name_of)),
+        (OAUTH_LISTENER, listener.map(|it| spec.layout.listener_name(it))),
         ("console.oidc.issuer", listener.and_then(|it| Some(it.oauth()?.issuer.clone()))),
         ("console.oidc.client.id", oidc.map(|it| it.client_id.clone())),
         ("console.oidc.client.secret.file", secret_file),

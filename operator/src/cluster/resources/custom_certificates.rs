@@ -293,7 +293,7 @@ pub(crate) fn hosts(spec: &Spec, listener: &Listener) -> Vec<String> {
         hosts.dedup();
         return hosts;
     }
-    let name = listeners::name_of(listener);
+    let name = spec.layout.listener_name(listener);
     let host_of = |(id, pool): (i32, &Pool)| {
         let (number, pod) = (id.to_string(), pool.pod(id));
         listeners::address(spec, &name, listener.port, &number, &pod).0

@@ -32,16 +32,15 @@ pub(crate) fn of_listener<'a>(spec: &'a Spec, listener: &'a Listener) -> Vec<End
         return Vec::new();
     }
     let brokers = spec.nodes().filter(|(_, pool)| pool.broker).map(Some);
-    let bootstrap = listener.bootstrap.is_some().then_some(None);
+    let bootstrap = spec.layout.has_bootstrap(listener).then_some(None);
     brokers.chain(bootstrap).map(|broker| Endpoint { listener, broker }).collect()
 }
 
 impl Endpoint<'_> {
     /// The name of the Service and routes.
     pub(crate) fn name(&self, spec: &Spec) -> String {
-        // With `bootstrap`, long names would exceed the 63 characters of a Service name.
-        let infix = self.id().map_or_else(|| "boot".to_owned(), |id| id.to_string());
-        format!("{}-{infix}-{}", spec.name, self.listener.name)
+        let broker = self.broker.map(|(id, pool)| (id, pool.full_name.as_str()));
+        spec.layout.external_service(&spec.name, self.listener, broker)
     }
 
     /// The host that clients connect to, if the spec determines it.

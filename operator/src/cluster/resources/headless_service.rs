@@ -10,12 +10,14 @@ use crate::cluster::target::Target;
 /// Builds the headless Service. It includes unready pods, so that starting brokers can resolve each
 /// other.
 pub(super) fn build(target: &Target) -> Service {
+    let [controller, replication] = target.layout.internal_ports();
     let internal_ports = [
         ("http".to_owned(), HTTP_PORT),
-        ("controller".to_owned(), CONTROLLER_PORT),
-        ("replication".to_owned(), REPLICATION_PORT),
+        (controller.to_owned(), CONTROLLER_PORT),
+        (replication.to_owned(), REPLICATION_PORT),
     ];
-    let clients = target.listeners.iter().map(|listener| (listener.name.clone(), listener.port));
+    let clients =
+        target.listeners.iter().map(|listener| (target.layout.port_name(listener), listener.port));
     Service {
         metadata: super::with_custom(
             super::metadata(target, &target.headless_service(), None),

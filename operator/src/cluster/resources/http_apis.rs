@@ -21,7 +21,7 @@ pub(super) fn of_pool<'a>(target: &'a Target, pool: &Pool) -> Vec<(&'a HttpApi, 
 pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
     for (api, listener) in of_pool(target, pool) {
-        let socket = format!("{}://:{}", listeners::name_of(listener), api.kind.port);
+        let socket = format!("{}://:{}", target.layout.listener_name(listener), api.kind.port);
         properties.insert(api.kind.config.to_owned(), socket);
         if api.takeover {
             properties.insert("schema.registry.takeover".to_owned(), true.to_string());

@@ -8,6 +8,8 @@ use crate::cluster::spec::{Pool, Spec};
 
 /// Label with the name of the KafkaCluster.
 pub(crate) const CLUSTER: &str = "kafka.barnabas.dev/cluster";
+/// Replaces [`CLUSTER`] on the objects of [`fence`](super::fence).
+pub(crate) const FENCED: &str = "kafka.barnabas.dev/cluster-since-0.5";
 /// Label with the name of the node pool.
 pub(crate) const POOL: &str = "kafka.barnabas.dev/pool";
 /// Pod label for the broker role.

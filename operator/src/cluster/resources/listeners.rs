@@ -1,6 +1,6 @@
 //! Kafka listener names and addresses.
 
-use barnabas_crds::cluster::{Listener, ListenerType, NODE_ID_PLACEHOLDER};
+use barnabas_crds::cluster::{Layout, Listener, ListenerType, NODE_ID_PLACEHOLDER};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::{CONTROLLER_PORT, REPLICATION_PORT, headless_service};
@@ -8,28 +8,19 @@ use crate::cluster::spec::{Pool, Spec};
 
 /// The default port of SNI routers.
 const ROUTER_PORT: i32 = 443;
-/// The controller listener.
-pub(crate) const CONTROLLER: &str = "CONTROLLER";
-/// The inter-broker listener.
-pub(crate) const REPLICATION: &str = "REPLICATION";
-
-/// Returns the Kafka name of a client listener.
-pub(crate) fn name_of(listener: &Listener) -> String {
-    listener.name.to_uppercase().replace('-', "_")
-}
 
 /// Returns the Kafka listener names and ports of a pool.
 pub(crate) fn of_pool(spec: &Spec, pool: &Pool) -> Vec<(String, i32)> {
-    let internal =
-        [(CONTROLLER.to_owned(), CONTROLLER_PORT), (REPLICATION.to_owned(), REPLICATION_PORT)];
-    let clients = spec.listeners.iter().map(|listener| (name_of(listener), listener.port));
-    let is_enabled = |name: &str| if name == CONTROLLER { pool.controller } else { pool.broker };
-    internal.into_iter().chain(clients).filter(|(name, _)| is_enabled(name)).collect()
+    let [controller, replication] = spec.layout.internal_listeners().map(str::to_owned);
+    let internal = [(controller, CONTROLLER_PORT), (replication, REPLICATION_PORT)];
+    let clients = spec.listeners.iter().map(|it| (spec.layout.listener_name(it), it.port));
+    let is_enabled = |port| if port == CONTROLLER_PORT { pool.controller } else { pool.broker };
+    internal.into_iter().chain(clients).filter(|(_, port)| is_enabled(*port)).collect()
 }
 
 /// Finds a client listener by its Kafka name.
 pub(crate) fn for_clients<'a>(spec: &'a Spec, name: &str) -> Option<&'a Listener> {
-    spec.listeners.iter().find(|listener| name_of(listener) == name)
+    spec.listeners.iter().find(|listener| spec.layout.listener_name(listener) == name)
 }
 
 /// Returns the `listeners` config of a pool.
@@ -46,17 +37,23 @@ pub(crate) fn value_in<'a>(file: &'a str, name: &str) -> Option<&'a str> {
 /// Returns the entries of `listeners` in a rendered `server.properties` that clients connect to.
 pub(crate) fn client_sockets(file: &str) -> impl Iterator<Item = &str> {
     let sockets = value_in(file, "listeners").into_iter().flat_map(|it| it.split(','));
-    sockets.filter(|it| !matches!(it.split(':').next(), Some(CONTROLLER | REPLICATION)))
+    sockets.filter(|it| is_for_clients(it))
+}
+
+/// Whether an entry of `listeners` is that of a client listener.
+pub(crate) fn is_for_clients(socket: &str) -> bool {
+    let port = socket.rsplit(':').next().and_then(|it| it.parse().ok());
+    !matches!(port, Some(CONTROLLER_PORT | REPLICATION_PORT))
 }
 
 /// Returns a listener's entry in `listeners`.
-pub(crate) fn socket(listener: &Listener) -> String {
-    format!("{}://:{}", name_of(listener), listener.port)
+pub(crate) fn socket(layout: Layout, listener: &Listener) -> String {
+    format!("{}://:{}", layout.listener_name(listener), listener.port)
 }
 
 /// Whether a broker with this `server.properties` has the listener.
-pub(crate) fn is_in(listener: &Listener, file: &str) -> bool {
-    let socket = socket(listener);
+pub(crate) fn is_in(layout: Layout, listener: &Listener, file: &str) -> bool {
+    let socket = socket(layout, listener);
     client_sockets(file).any(|it| it == socket)
 }
 

@@ -18,6 +18,9 @@ use crate::cluster::target::Target;
 
 /// The NetworkPolicy of a cluster's pods.
 pub(super) fn build(target: &Target) -> NetworkPolicy {
+    if target.adoption.is_some() {
+        return beside_strimzi(target);
+    }
     let brokers = own_pods(target);
     let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
         target.listeners.iter().partition(|listener| listener.network_policy.is_empty());
@@ -44,6 +47,24 @@ pub(super) fn build(target: &Target) -> NetworkPolicy {
             policy_types: Some(policy_types),
             ingress: Some(rules),
             egress: target.egress.clone(),
+        }),
+    }
+}
+
+/// Adds the operator and the metrics to Strimzi's policy, which selects both kinds of node and
+/// alone decides which clients connect.
+fn beside_strimzi(target: &Target) -> NetworkPolicy {
+    let match_labels = Some(target.layout.node_labels(&target.name));
+    NetworkPolicy {
+        metadata: super::metadata(target, &target.name, None),
+        spec: Some(NetworkPolicySpec {
+            pod_selector: Some(LabelSelector { match_labels, match_expressions: None }),
+            policy_types: Some(vec!["Ingress".to_owned()]),
+            ingress: Some(vec![
+                rule(&[HTTP_PORT], Some(vec![any_pod()])),
+                rule(&[REPLICATION_PORT], Some(vec![operator(target)])),
+            ]),
+            egress: None,
         }),
     }
 }

@@ -17,8 +17,8 @@ use kube::ResourceExt;
 
 use super::bucket::{self, MountedSecret};
 use super::{
-    ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint, properties,
-    security, service_account,
+    ADVERTISED, DATA_MOUNT, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint,
+    properties, security, service_account,
 };
 use crate::cluster::spec::{Pool, TlsStage, image};
 use crate::cluster::target::Target;
@@ -37,9 +37,6 @@ pub(crate) const BROKER_CONTAINER: MainContainer =
     MainContainer { name: image::CONTAINER, failure_reason: Reason::BrokerFailed };
 /// Argument of controllers that wait for the operator to make them voters.
 pub(crate) const NO_AUTO_JOIN: &str = "--override=controller.quorum.auto.join.enable=false";
-/// Name of the data volume.
-pub(crate) const DATA_VOLUME: &str = "data";
-const DATA_MOUNT: &str = "/var/lib/barnabas";
 const RACK_VOLUME: &str = "place";
 const RACK_MOUNT: &str = "/etc/barnabas-place";
 /// Rack files: from the operator's annotation, and from the label that Kubernetes may have copied.
@@ -49,6 +46,8 @@ const ADDRESSES_MOUNT: &str = "/etc/barnabas-addresses";
 const ADDRESSES_FILE: &str = "advertised.listeners";
 /// Environment variable with the addresses of the controllers.
 const CONTROLLERS: &str = "CONTROLLERS";
+/// Environment variable with the voters of a static quorum.
+const STATIC_VOTERS: &str = "STATIC_VOTERS";
 /// Environment variable with the first voters.
 const VOTERS: &str = "INITIAL_CONTROLLERS";
 /// Environment variable with the token of the client hold.
@@ -63,8 +62,6 @@ const LINKS_MOUNT: &str = "/etc/barnabas-links";
 const LINKS_VARIABLE: &str = "BARNABAS_RESTRICTED_LINKS_DIR";
 /// Only the group of the broker may read keys.
 const TLS_MODE: i32 = 0o440;
-/// The user of the image.
-const USER: i64 = 65532;
 /// Label with the name of a Kubernetes node.
 const HOST: &str = "kubernetes.io/hostname";
 /// Seconds for a clean shutdown when the spec has none.
@@ -90,6 +87,8 @@ pub(super) fn labels(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut all = pool.template.metadata.clone().unwrap_or_default().labels;
     all.extend(labels::without_instance(target, pool));
     all.extend(labels::roles(pool));
+    all.extend(target.layout.node_labels(&target.name));
+    all.extend(target.layout.broker_label().map(|it| (it.to_owned(), pool.broker.to_string())));
     all
 }
 
@@ -212,7 +211,7 @@ fn container(target: &Target, pool: &Pool) -> Container {
         ..VolumeMount::default()
     };
     let mut mounts =
-        vec![mount(DATA_VOLUME, DATA_MOUNT, false), mount(CONFIG_VOLUME, CONFIG_MOUNT, true)];
+        vec![mount(&pool.volume(), DATA_MOUNT, false), mount(CONFIG_VOLUME, CONFIG_MOUNT, true)];
     mounts.extend(has_dynamic_rack(pool).then(|| mount(RACK_VOLUME, RACK_MOUNT, true)));
     let is_dynamic = listeners::has_dynamic_addresses(target, pool);
     mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
@@ -262,6 +261,13 @@ fn arguments(target: &Target, pool: &Pool) -> Vec<String> {
     });
     let advertised: Vec<String> = advertised.collect();
     arguments.push(format!("--override=advertised.listeners={}", advertised.join(",")));
+    if let Some(dir) = target.layout.log_dir("$(NODE_ID)") {
+        arguments.push(format!("--override=log.dirs={DATA_MOUNT}/{dir}"));
+        arguments.push("--exclusive-volume".to_owned());
+    }
+    if target.layout.is_strimzi() {
+        arguments.push(format!("--override=controller.quorum.voters=$({STATIC_VOTERS})"));
+    }
     for (name, value) in &pool.config {
         arguments.push(format!("--override={name}={value}").replace('$', "$$"));
     }
@@ -299,6 +305,8 @@ fn environment(target: &Target, pool: &Pool) -> Vec<EnvVar> {
     ];
     variables
         .extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS, None)));
+    let static_voters = || from_map(STATIC_VOTERS, config_map::STATIC_VOTERS, None);
+    variables.extend(target.layout.is_strimzi().then(static_voters));
     // Not an argument, which earlier images would reject.
     variables.extend(target.initial_metadata_version.clone().map(|version| EnvVar {
         name: "BARNABAS_RELEASE_VERSION".to_owned(),
@@ -324,13 +332,19 @@ fn ports(target: &Target, pool: &Pool) -> Vec<ContainerPort> {
         protocol: Some("TCP".to_owned()),
         ..ContainerPort::default()
     };
+    let [controller, replication] = target.layout.internal_ports();
     let mut ports = vec![port("http", HTTP_PORT)];
     if pool.controller {
-        ports.push(port("controller", super::CONTROLLER_PORT));
+        ports.push(port(controller, super::CONTROLLER_PORT));
     }
     if pool.broker {
-        ports.push(port("replication", super::REPLICATION_PORT));
-        ports.extend(target.listeners.iter().map(|listener| port(&listener.name, listener.port)));
+        ports.push(port(replication, super::REPLICATION_PORT));
+        ports.extend(
+            target
+                .listeners
+                .iter()
+                .map(|listener| port(&target.layout.port_name(listener), listener.port)),
+        );
         ports.extend(target.served_apis().map(|(api, _)| port(api.kind.port_name, api.kind.port)));
     }
     ports
@@ -365,9 +379,12 @@ fn probe(path: &str, period_seconds: i32, failures: i32) -> Probe {
 }
 
 fn pod_security(target: &Target) -> PodSecurityContext {
+    let (user, group) = (!target.assigned_users).then_some(target.layout.file_owner()).unzip();
     PodSecurityContext {
         fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-        ..pod_context((!target.assigned_users).then_some(USER))
+        run_as_group: group,
+        fs_group: group,
+        ..pod_context(user)
     }
 }
 

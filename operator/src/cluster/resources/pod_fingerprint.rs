@@ -31,7 +31,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
     let pool_settings = (resources, &pool.rack, template(&pool.template));
     let mut text = json!([cluster_settings, pool_settings]).to_string();
     // Without a TLS listener, the stage does not follow from the user's settings.
-    if target.has_tls() {
+    if target.needs_tls() {
         text.push_str(match target.stage {
             TlsStage::Plaintext => "",
             TlsStage::AcceptsTls => "Understood",
@@ -48,6 +48,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
     text.extend(target.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));
     text.extend((target.runs_links && pool.broker).then_some("links"));
+    text.extend(target.authorization.as_ref().map(|it| json!(it).to_string()));
     fingerprint::compute(&text)
 }
 
@@ -57,6 +58,7 @@ fn listener(listener: &Listener) -> Value {
         name,
         port,
         tls,
+        allow_plaintext: _,
         certificate,
         authentication,
         type_,

@@ -29,6 +29,7 @@ fn record(pool: &Pool) -> NodePool {
             class: pool.class.clone(),
             delete_claim: pool.delete_claim,
             auto_expand: pool.auto_expand.clone(),
+            volume_id: pool.volume_id,
             metadata: pool.claim_metadata.clone(),
         },
         resources: Some(pool.resources.clone()),

@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::listeners::{self, CONTROLLER, REPLICATION};
-use super::{DATA_DIR, bucket, http_apis, security};
+use super::{DATA_MOUNT, bucket, http_apis, listeners, security};
 use crate::cluster::spec::{Pool, tls_configs};
 use crate::cluster::target::{Target, defaults};
 
@@ -26,6 +25,9 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
     let mut properties = defaults::for_file(target, pool);
     properties.retain(|name, _| !tls_configs::PER_LISTENER.contains(&name.as_str()));
     properties.extend(managed(target, pool).map(|(name, value)| (name.to_owned(), value)));
+    if target.layout.log_dir("").is_none() {
+        properties.insert("log.dirs".to_owned(), format!("{DATA_MOUNT}/data"));
+    }
     if pool.controller {
         properties.insert("controller.quorum.auto.join.enable".to_owned(), true.to_string());
     }
@@ -34,7 +36,7 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
     }
     if pool.broker {
         let name = "inter.broker.listener.name".to_owned();
-        properties.insert(name, REPLICATION.to_owned());
+        properties.insert(name, target.layout.internal_listeners()[1].to_owned());
     }
     properties.extend(security::properties(target, pool));
     properties.extend(http_apis::properties(target, pool));
@@ -42,17 +44,16 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
     properties
 }
 
-fn managed(target: &Target, pool: &Pool) -> [(&'static str, String); 5] {
+fn managed(target: &Target, pool: &Pool) -> [(&'static str, String); 4] {
     let roles: Vec<&str> = [("broker", pool.broker), ("controller", pool.controller)]
         .into_iter()
         .filter_map(|(role, has)| has.then_some(role))
         .collect();
     [
         ("process.roles", roles.join(",")),
-        ("controller.listener.names", CONTROLLER.to_owned()),
+        ("controller.listener.names", target.layout.internal_listeners()[0].to_owned()),
         ("listener.security.protocol.map", security::protocols(target)),
         ("listeners", listeners::sockets(target, pool)),
-        ("log.dirs", DATA_DIR.to_owned()),
     ]
 }
 

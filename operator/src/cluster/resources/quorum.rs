@@ -4,10 +4,10 @@
 //! voter list to its empty volume. The list is then cleared, so a controller that lost its volume
 //! joins as a new voter. Otherwise it would vote under its old identity without its metadata.
 
+use barnabas_crds::cluster::Layout;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::add_raft_voter::Listener;
 
-use super::listeners::CONTROLLER;
 use super::{CONTROLLER_PORT, headless_service};
 use crate::cluster::spec::Pool;
 use crate::cluster::target::Target;
@@ -36,10 +36,16 @@ pub(super) fn initial_controllers(target: &Target) -> String {
     voters.into_iter().map(voter).collect::<Vec<_>>().join(",")
 }
 
+/// Returns `controller.quorum.voters` as Strimzi sets it.
+pub(crate) fn static_voters(target: &Target) -> String {
+    let voters = controllers(target, |_, _| true).into_iter();
+    voters.map(|(id, address)| format!("{id}@{address}")).collect::<Vec<_>>().join(",")
+}
+
 /// Returns the endpoint of a voter with this DNS name.
-pub(crate) fn voter_listener(host: &str) -> Listener {
+pub(crate) fn voter_listener(layout: Layout, host: &str) -> Listener {
     let port = u16::try_from(CONTROLLER_PORT).unwrap_or_default();
-    Listener { name: CONTROLLER.to_owned(), host: host.to_owned(), port }
+    Listener { name: layout.internal_listeners()[0].to_owned(), host: host.to_owned(), port }
 }
 
 fn controllers(target: &Target, filter: impl Fn(i32, &Pool) -> bool) -> Vec<(i32, String)> {

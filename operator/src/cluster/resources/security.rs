@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerOauth, ListenerType};
+use barnabas_crds::cluster::{
+    Authorization, Listener, ListenerAuthenticationType, ListenerOauth, ListenerType,
+};
 
-use super::listeners::{CONTROLLER, REPLICATION, name_of};
 use super::service_account;
 use crate::cluster::spec::{Pool, TlsStage, tls_configs};
 use crate::cluster::target::Target;
@@ -32,9 +33,6 @@ const JAAS: &str = "oauthbearer.sasl.jaas.config";
 const BEARER_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const MIGRATION: &str = "barnabas.migration.protocol.map";
-/// Maps an operator-issued certificate for `app` to `User:app`, as with SCRAM. Other certificates,
-/// including the nodes', keep the full subject.
-const SHORT_NAMES: &str = "RULE:^CN=([a-zA-Z0-9._-]+)$/$1/,DEFAULT";
 
 impl TlsStage {
     /// The protocol of outgoing inter-node connections.
@@ -62,7 +60,7 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
         let mut lines = config.lines().filter_map(|line| line.split_once('='));
         lines.find(|(found, _)| *found == name).map(|(_, value)| value)
     };
-    let internal = format!("{CONTROLLER}:SSL");
+    let internal = format!("{}:SSL", value("controller.listener.names").unwrap_or("CONTROLLER"));
     let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == internal));
     match (uses_tls, value(MIGRATION).is_some()) {
         (false, false) => TlsStage::Plaintext,
@@ -74,19 +72,21 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
 
 /// The protocol of each listener: `listener.security.protocol.map`.
 pub(super) fn protocols(target: &Target) -> String {
-    let internal =
-        [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", target.stage.protocol()));
-    let clients = target
-        .listeners
-        .iter()
-        .map(|listener| format!("{}:{}", name_of(listener), protocol(listener)));
+    let internal = target
+        .layout
+        .internal_listeners()
+        .map(|name| format!("{name}:{}", target.stage.protocol()));
+    let clients = target.listeners.iter().map(|listener| {
+        format!("{}:{}", target.layout.listener_name(listener), protocol(listener))
+    });
     internal.into_iter().chain(clients).collect::<Vec<_>>().join(",")
 }
 
 fn protocol(listener: &Listener) -> &'static str {
     use ListenerAuthenticationType::{Oauth, ScramSha256, ScramSha512, ServiceAccount, Tls};
     match (listener.has_tls(), listener.authentication_type()) {
-        (false, _) => "PLAINTEXT",
+        (false, None) => "PLAINTEXT",
+        (false, Some(_)) => "SASL_PLAINTEXT",
         (true, None | Some(Tls)) => "SSL",
         (true, Some(ScramSha256 | ScramSha512 | ServiceAccount | Oauth)) => "SASL_SSL",
     }
@@ -105,9 +105,10 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
         // External addresses change over time.
         set("ssl.allow.san.changes".to_owned(), true.to_string());
     }
+    let [controller, replication] = target.layout.internal_listeners();
     // Controllers use this listener to probe broker liveness.
-    set("inter.broker.listener.name".to_owned(), REPLICATION.to_owned());
-    let internal = [(CONTROLLER, pool.controller), (REPLICATION, pool.broker)];
+    set("inter.broker.listener.name".to_owned(), replication.to_owned());
+    let internal = [(controller, pool.controller), (replication, pool.broker)];
     let internal = internal.into_iter().filter_map(|(name, has)| has.then_some(name));
     for name in internal.clone() {
         set(listener_config(name, "ssl.client.auth"), "required".to_owned());
@@ -117,7 +118,7 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
         set(MIGRATION.to_owned(), map.join(","));
     }
     for listener in target.listeners.iter().filter(|_| pool.broker) {
-        let name = name_of(listener);
+        let name = target.layout.listener_name(listener);
         for (config, value) in custom_certificate(listener) {
             set(listener_config(&name, config), value);
         }
@@ -134,7 +135,8 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
         set(ALLOWED_URLS.to_owned(), Vec::from_iter(urls).join(","));
     }
     // Without an authorizer, restored ACLs cannot be revoked, and would apply once there is one.
-    if target.has_users() || target.has_restore_source() {
+    let by_default = target.has_users() || target.has_restore_source();
+    if target.authorization.as_ref().map_or(by_default, Authorization::has_acls) {
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         set("authorizer.class.name".to_owned(), class.to_owned());
         set("super.users".to_owned(), super_users(target));
@@ -150,7 +152,7 @@ fn authentication(target: &Target, listener: &Listener) -> Vec<(&'static str, St
         Some(Tls) => vec![
             ("ssl.truststore.location", format!("{MOUNT}/{}", trusted(listener))),
             ("ssl.client.auth", "required".to_owned()),
-            ("ssl.principal.mapping.rules", SHORT_NAMES.to_owned()),
+            ("ssl.principal.mapping.rules", target.layout.principal_rules()),
         ],
         Some(ServiceAccount) => tokens(target).into(),
         Some(Oauth) => {
@@ -248,15 +250,17 @@ pub(super) fn issuer_file(listener: &str) -> String {
     format!("{LISTENER_PREFIX}{listener}{ISSUER_SUFFIX}")
 }
 
-/// Returns `super.users`: the nodes and the operator. Includes `User:ANONYMOUS` while a listener
-/// has no authentication or the TLS migration is incomplete.
+/// Returns `super.users`: the nodes, the operator and those of `authorization`. Without that field,
+/// includes `User:ANONYMOUS` while a listener has no authentication or the TLS migration is
+/// incomplete.
 fn super_users(target: &Target) -> String {
-    let names = [target.node_subject(), target.operator_subject()];
-    let mut users: Vec<String> = names.iter().map(|name| format!("User:CN={name}")).collect();
-    if target.stage != TlsStage::TlsOnly || target.open_listeners().next().is_some() {
-        users.push("User:ANONYMOUS".to_owned());
+    let mut users = target.layout.super_users(&target.name);
+    if let Some(authorization) = &target.authorization {
+        users.extend(authorization.super_users.iter().cloned());
+    } else if target.stage != TlsStage::TlsOnly || target.open_listeners().next().is_some() {
+        users.push("ANONYMOUS".to_owned());
     }
-    users.join(";")
+    users.iter().map(|name| format!("User:{name}")).collect::<Vec<_>>().join(";")
 }
 
 fn listener_config(listener: &str, config: &str) -> String {

@@ -31,8 +31,8 @@ pub(super) fn build(target: &Target, pool: &Pool) -> StatefulSet {
         metadata,
         spec: Some(StatefulSetSpec {
             service_name: Some(target.headless_service()),
-            replicas: Some(pool.replicas),
-            ordinals: Some(StatefulSetOrdinals { start: Some(pool.first_node_id) }),
+            replicas: Some(pool.replicas - (pool.first_own_id - pool.first_node_id)),
+            ordinals: Some(StatefulSetOrdinals { start: Some(pool.first_own_id) }),
             pod_management_policy: Some("Parallel".to_owned()),
             update_strategy: Some(StatefulSetUpdateStrategy {
                 type_: Some("OnDelete".to_owned()),
@@ -60,9 +60,11 @@ fn claim(target: &Target, pool: &Pool) -> PersistentVolumeClaim {
     let custom = pool.claim_metadata.as_ref();
     let mut annotations = BTreeMap::from([(CLUSTER_ID.to_owned(), target.id.clone())]);
     annotations.extend(custom.map(|it| (CLAIM_METADATA.to_owned(), json!(it).to_string())));
+    let mut labels = labels::without_instance(target, pool);
+    labels.extend(target.layout.node_labels(&target.name));
     let metadata = ObjectMeta {
-        name: Some(pod::DATA_VOLUME.to_owned()),
-        labels: Some(labels::without_instance(target, pool)),
+        name: Some(pool.volume()),
+        labels: Some(labels),
         annotations: Some(annotations),
         ..ObjectMeta::default()
     };

@@ -144,7 +144,7 @@ pub(super) fn gather(request: &Request, desired: &DesiredState, state: &ClusterS
         is_observed: live.is_some(),
         has_stale_dns: !observed.unresolved.is_empty(),
         is_urgent: revocation::is_due(target, observed),
-        needs_tls: target.has_tls() || target.stage > TlsStage::AcceptsTls,
+        needs_tls: target.needs_tls() || target.stage > TlsStage::AcceptsTls,
         metadata_version: live.and_then(|live| live.metadata_levels.as_ref()).map(|it| it.current),
         format_version: live.and_then(|live| live.format_levels.as_ref()).map(|it| it.current),
         next_restart,

@@ -35,6 +35,8 @@ pub(crate) struct KafkaState {
     /// The levels of `barnabas.extensions.version`, up to the requested one.
     pub extension_levels: Option<FeatureLevels>,
     pub quorum: Quorum,
+    /// Whether the voters come from the configs, as in Strimzi.
+    pub has_static_quorum: bool,
     /// Removed controllers that are known to have no registration.
     pub unregistered_controllers: BTreeSet<i32>,
     /// Whether the brokers run a release without TLS support.

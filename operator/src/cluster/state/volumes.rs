@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 
 use crate::cluster::resources::{DRAINED, LEAVING, MOVING, QUORUM_FORMED, REMOVING, VOTES_IN};
@@ -58,8 +58,26 @@ pub(crate) fn is_moving(claim: &PersistentVolumeClaim) -> bool {
 /// Splits a PVC's name into its StatefulSet and its node ID.
 #[must_use]
 pub(crate) fn parse_claim(name: &str) -> Option<(&str, i32)> {
-    let (set, id) = name.strip_prefix("data-")?.rsplit_once('-')?;
+    let (set, id) = pod_of_claim(name)?.rsplit_once('-')?;
     Some((set, id.parse().ok()?))
+}
+
+/// Removes the volume's name from a PVC's. No pod name starts with a digit, as a volume ID does.
+#[must_use]
+pub(crate) fn pod_of_claim(name: &str) -> Option<&str> {
+    let rest = name.strip_prefix("data-")?;
+    Some(rest.split_once('-').filter(|(id, _)| id.parse::<u32>().is_ok()).map_or(rest, |it| it.1))
+}
+
+/// Returns the name of a pod's data PVC.
+#[must_use]
+pub(crate) fn claim_of_pod(name: &str, pod: &Pod) -> String {
+    let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
+    let mut claims =
+        volumes.filter_map(|it| Some(&it.persistent_volume_claim.as_ref()?.claim_name));
+    claims
+        .find(|it| pod_of_claim(it) == Some(name))
+        .map_or_else(|| format!("data-{name}"), Clone::clone)
 }
 
 #[cfg(test)]

@@ -23,12 +23,12 @@ pub(crate) fn bootstrap(
     observed: &Observed,
 ) -> Option<String> {
     let brokers = || target.nodes().filter(|(_, pool)| pool.broker);
-    if !brokers().any(|(id, pool)| listens(listener, id, pool, observed)) {
+    if !brokers().any(|(id, pool)| listens(target, listener, id, pool, observed)) {
         return None;
     }
     external(target, listener, observed).or_else(|| {
         let is_internal = listener.effective_type() == ListenerType::Internal
-            || observed.pods.values().any(|pod| advertises_pod_name(listener, pod));
+            || observed.pods.values().any(|pod| advertises_pod_name(target, listener, pod));
         let (service, namespace) = (target.bootstrap_service(), &target.namespace);
         is_internal.then(|| format!("{service}.{namespace}.svc:{}", listener.port))
     })
@@ -36,6 +36,8 @@ pub(crate) fn bootstrap(
 
 fn external(target: &Target, listener: &Listener, observed: &Observed) -> Option<String> {
     let mut served = endpoints::of_listener(target, listener);
+    // The bootstrap Service of node ports has no host of its own.
+    served.retain(|it| it.broker.is_some() || listener.bootstrap.is_some());
     served.retain(|endpoint| is_served(target, *endpoint, observed));
     let shared = duplicates(target, observed);
     let (mut resolved, mut is_incomplete) = (Vec::new(), false);
@@ -66,18 +68,26 @@ fn is_served(target: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bo
     // The Service comes first. Either of two routes is enough.
     matches!(exists.as_slice(), [true] | [true, true, ..] | [true, _, true])
         && !is_pending(target, endpoint, observed)
-        && endpoint.broker.is_none_or(|(id, pool)| listens(endpoint.listener, id, pool, observed))
+        && endpoint
+            .broker
+            .is_none_or(|(id, pool)| listens(target, endpoint.listener, id, pool, observed))
 }
 
 /// Whether a broker's pod has the listener. A missing pod is about to be created with it.
-fn listens(listener: &Listener, id: i32, pool: &Pool, observed: &Observed) -> bool {
+fn listens(
+    target: &Target,
+    listener: &Listener,
+    id: i32,
+    pool: &Pool,
+    observed: &Observed,
+) -> bool {
     let config = observed.pods.get(&pool.pod(id)).and_then(|pod| pod.annotations().get(CONFIG));
-    config.is_none_or(|file| listeners::is_in(listener, file))
+    config.is_none_or(|file| listeners::is_in(target.layout, listener, file))
 }
 
 /// Whether a broker fell back to its in-cluster address for lack of an external one.
-fn advertises_pod_name(listener: &Listener, pod: &Pod) -> bool {
-    let start = format!("{}://{}.", listeners::name_of(listener), pod.name_any());
+fn advertises_pod_name(target: &Target, listener: &Listener, pod: &Pod) -> bool {
+    let start = format!("{}://{}.", target.layout.listener_name(listener), pod.name_any());
     let end = format!(".svc:{}", listener.port);
     let mut all = pod.annotations().get(ADVERTISED).into_iter().flat_map(|all| all.split(','));
     all.any(|address| address.starts_with(&start) && address.ends_with(&end))

@@ -1,12 +1,12 @@
 //! Turns a broker's termination message into a status message. No I/O.
 
-use crate::cluster::resources::DATA_DIR;
+use crate::cluster::resources::DATA_MOUNT;
 
 /// Returns the fatal error, with advice for known errors. Drops the log lines before the error,
 /// which could push it beyond the length limit of a condition.
 pub(super) fn describe(output: &str, claim: &str) -> String {
     let error = output.rfind("\nerror: ").map_or(output, |start| &output[start..]).trim();
-    let is_volume_error = |text: &str| error.contains(DATA_DIR) && error.contains(text);
+    let is_volume_error = |text: &str| error.contains(DATA_MOUNT) && error.contains(text);
     if is_volume_error("Permission denied") {
         format!(
             "{error}; the volume of PVC {claim} may ignore fsGroup, as hostPath volumes on \
@@ -46,7 +46,9 @@ mod tests {
             (": Permission denied", "PVC data-0 may ignore fsGroup"),
             (" belongs to cluster a", "PVC data-0 holds another cluster's data"),
         ] {
-            assert!(describe(&format!("error: {DATA_DIR}{error}"), "data-0").contains(advice));
+            assert!(
+                describe(&format!("error: {DATA_MOUNT}/data{error}"), "data-0").contains(advice)
+            );
         }
     }
 }

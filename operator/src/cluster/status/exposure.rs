@@ -8,8 +8,11 @@ use crate::cluster::target::Target;
 
 /// The clients that can authenticate to a listener.
 #[must_use]
-pub(crate) fn open_to(listener: &Listener) -> String {
-    let Some(authentication) = &listener.authentication else { return "everybody".to_owned() };
+pub(crate) fn open_to(target: &Target, listener: &Listener) -> String {
+    let Some(authentication) = &listener.authentication else {
+        let limit = if target.trusts_anonymous() { "" } else { ", with the ACLs of ANONYMOUS" };
+        return format!("everybody{limit}");
+    };
     let users = format!("KafkaUsers with {}", authentication.type_.name());
     if let Some(oauth) = &authentication.oauth {
         let secret = oauth.ca_secret_name.as_ref();

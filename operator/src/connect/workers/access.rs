@@ -32,7 +32,7 @@ pub(super) fn login(cluster: &ClusterView, is_tenant: bool) -> Result<Login<'_>,
     let is_internal = |listener: &Listener| listener.effective_type() == ListenerType::Internal;
     let is_open = |it: &Listener| !is_tenant && it.authentication.is_none() && is_internal(it);
     let mut listeners: Vec<&Listener> = cluster.listeners().iter().collect();
-    listeners.sort_by_key(|listener| !is_internal(listener));
+    listeners.sort_by_key(|listener| (listener.is_sasl_plaintext(), !is_internal(listener)));
     let user = listeners.iter().find_map(|listener| user_type(listener));
     let open = listeners.into_iter().find(|it| is_open(it));
     user.map(Login::User).or(open.map(Login::Anonymous)).ok_or_else(|| {
@@ -76,11 +76,9 @@ pub(super) fn anonymous_properties(
     listener: &Listener,
     trust: &ClusterTrust,
 ) -> ClientProperties {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
-    let bootstrap = format!("{name}-bootstrap.{namespace}.svc:{}", listener.port);
     let protocol = if listener.has_tls() { "SSL" } else { "PLAINTEXT" };
     let mut properties = ClientProperties::from([
-        ("bootstrap.servers".to_owned(), bootstrap),
+        ("bootstrap.servers".to_owned(), cluster.bootstrap(listener)),
         ("security.protocol".to_owned(), protocol.to_owned()),
     ]);
     let mut trust_listener = |prefix: &str, listener: &Listener| {

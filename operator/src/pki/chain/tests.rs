@@ -2,7 +2,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair,
 };
 
-use super::super::{DAY, common_name, set_validity};
+use super::super::{DAY, distinguished_name, set_validity};
 use super::*;
 
 const NOW: i64 = 1_800_000_000;
@@ -12,7 +12,7 @@ type Issued = CertifiedIssuer<'static, KeyPair>;
 /// A certificate that is valid at [`NOW`] unless `edit` changes that; self-signed without `issuer`.
 fn issue(name: &str, issuer: Option<&Issued>, edit: impl FnOnce(&mut CertificateParams)) -> Issued {
     let mut params = CertificateParams::new(vec!["kafka.example.com".to_owned()]).unwrap();
-    params.distinguished_name = common_name(name);
+    params.distinguished_name = distinguished_name(name, None);
     set_validity(&mut params, NOW, NOW + 30 * DAY);
     edit(&mut params);
     let key = KeyPair::generate().unwrap();

@@ -280,6 +280,11 @@ impl UserReconciler {
             ) {
                 (Err(step), _) if !user.is_leaving => *step,
                 (_, Some(Err(step))) => step.clone(),
+                _ if cluster.ignores_acls() && !user.acls.is_empty() => {
+                    let message = "the cluster has authorization.type: none, so that every user \
+                                   has full access: remove spec.acls, or enable authorization";
+                    UserStep::stall(Reason::AuthorizationDisabled, message.to_owned())
+                }
                 (_, Some(Ok(prepared))) => plan::plan(user, observed, prepared.expected()),
                 (_, None) => plan::plan(user, observed, self.secrets.expected(user)),
             }

@@ -13,7 +13,7 @@ use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::labels::INSTANCE;
-use crate::cluster::resources::{CLUSTER_ID, metadata};
+use crate::cluster::resources::{CLUSTER_ID, fence, metadata};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
 use crate::k8s::secret::{SecretWrite, apply_secret};
@@ -79,7 +79,7 @@ pub(super) async fn ca_metadata(
     found: Option<&Secret>,
 ) -> kube::Result<ObjectMeta> {
     let name = spec.ca_secret();
-    let mut is_owned = spec.deletes_claims();
+    let mut is_owned = spec.deletes_claims() && !spec.layout.is_strimzi();
     let has_owner = |it: &Secret| it.owner_references().iter().any(|it| it.uid == spec.owner.uid);
     if let Some(found) = found.filter(|it| has_owner(it) != is_owned) {
         let patch = json!({"metadata": {
@@ -104,6 +104,10 @@ pub(super) async fn ca_metadata(
     if !is_owned {
         metadata.owner_references = None;
         metadata.labels.get_or_insert_default().remove(INSTANCE);
+    }
+    // The operator of 0.4.0 would reissue the certificates under other names.
+    if spec.layout.is_strimzi() {
+        fence(&mut metadata);
     }
     Ok(metadata)
 }

@@ -7,8 +7,8 @@ use barnabas_crds::cluster::{Console, HttpApi, Listener};
 
 use crate::cluster::conflict::Conflict;
 use crate::cluster::plan::pod_change::deployed_configs;
+use crate::cluster::resources::console;
 use crate::cluster::resources::custom_certificates::CustomTls;
-use crate::cluster::resources::{console, listeners};
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 
@@ -48,7 +48,8 @@ pub(super) fn withhold(mut spec: Spec, missing: &[Conflict], observed: &Observed
 /// authentication would disable ACLs. Such a listener runs with a placeholder CA instead.
 fn can_omit(spec: &Spec, name: &str, observed: &Observed) -> bool {
     let is_deployed = |listener: &Listener| {
-        let prefix = format!("listener.name.{}.", listeners::name_of(listener).to_lowercase());
+        let prefix =
+            format!("listener.name.{}.", spec.layout.listener_name(listener).to_lowercase());
         deployed_configs(observed).any(|(config, _)| config.starts_with(&prefix))
     };
     spec.listeners.iter().any(|it| it.name == name && !is_deployed(it))

@@ -153,6 +153,7 @@ impl Model {
         let observers = self.machines.iter().filter(|m| known && !m.controller).map(current);
         let broker = |m: &Machine| (m.id, Broker { rack: None, fenced: !m.serves() });
         Some(KafkaState {
+            has_static_quorum: false,
             brokers: self.machines.iter().filter(|m| m.broker).map(broker).collect(),
             partitions: self.partitions.clone(),
             min_isr: self.min_isr.clone(),

@@ -1,0 +1,19 @@
+# rejected: Strimzi still runs nodes
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  layout: Strimzi
+  clusterId: W4SffVPhQFumCqohLai8Fg
+  nodePools: [{name: a, storage: {size: 1Gi}}]
+  listeners: [{name: plain, port: 9092}]
+  adoption: {foreignNodes: [0]}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  layout: Strimzi
+  clusterId: W4SffVPhQFumCqohLai8Fg
+  nodePools: [{name: a, storage: {size: 1Gi}}]
+  listeners: [{name: plain, port: 9092}]

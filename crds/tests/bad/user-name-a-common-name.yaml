@@ -1,5 +1,0 @@
-# rejected: leave out CN=
-apiVersion: kafka.barnabas.dev/v1alpha1
-kind: KafkaUser
-metadata: {name: orders-app}
-spec: {clusterRef: {name: events}, authentication: {type: tls-external}, userName: CN=orders-app}

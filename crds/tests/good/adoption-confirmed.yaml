@@ -1,0 +1,29 @@
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  layout: Strimzi
+  clusterId: W4SffVPhQFumCqohLai8Fg
+  nodePools: [{name: a, storage: {size: 1Gi, volumeId: 0}}]
+  listeners: [{name: plain, port: 9092}]
+  adoption: {foreignNodes: [0]}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  layout: Strimzi
+  clusterId: W4SffVPhQFumCqohLai8Fg
+  nodePools: [{name: a, storage: {size: 1Gi, volumeId: 0}}]
+  listeners: [{name: plain, port: 9092}]
+  adoption: {foreignNodes: []}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  layout: Strimzi
+  clusterId: W4SffVPhQFumCqohLai8Fg
+  nodePools: [{name: a, storage: {size: 1Gi, volumeId: 0}}]
+  listeners: [{name: plain, port: 9092}]
+  authorization: {type: simple, superUsers: [CN=admin]}

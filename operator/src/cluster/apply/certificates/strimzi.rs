@@ -1,0 +1,81 @@
+//! Takes over Strimzi's CAs, and keeps the Secrets current from which its clients read them.
+
+use barnabas_security::sasl::{self, random_text};
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::{Api, Client};
+
+use super::secrets::{SecretData, secret_data};
+use super::{CLIENTS_KEY, NODES_KEY};
+use crate::cluster::conflict::Conflict;
+use crate::cluster::resources::{CLIENTS_CA, NODES_CA, fence, metadata};
+use crate::cluster::spec::Spec;
+use crate::k8s::secret::{SecretWrite, apply_secret};
+use crate::pkcs12::trust_store;
+use crate::pki::CaSet;
+
+const CERTIFICATE: &str = "ca.crt";
+const KEY: &str = "ca.key";
+const STORE: &str = "ca.p12";
+const STORE_PASSWORD: &str = "ca.password";
+
+/// Returns the entries that replace the `stored` ones of the CA Secret. During an adoption they
+/// follow Strimzi's Secrets. Later, those only serve a cluster that has Strimzi's data and never had
+/// CAs: after a rotation, Strimzi's keys are obsolete and may be compromised.
+pub(super) async fn import(
+    client: &Client,
+    spec: &Spec,
+    stored: Option<&SecretData>,
+) -> kube::Result<Result<Option<SecretData>, Conflict>> {
+    let Some(names) = spec.layout.ca_secrets(&spec.name) else { return Ok(Ok(None)) };
+    let is_required = spec.adoption.is_some();
+    if !is_required && (stored.is_some() || spec.requested_id.is_none()) {
+        return Ok(Ok(None));
+    }
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
+    let mut entries = SecretData::new();
+    let keys = [(NODES_CA, NODES_KEY), (CLIENTS_CA, CLIENTS_KEY)];
+    for (secret, (certificate_entry, key_entry)) in names.into_iter().zip(keys) {
+        let read = async |name: &str, key: &str| {
+            Ok::<_, kube::Error>(
+                api.get_opt(name).await?.and_then(|it| secret_data(it).remove(key)),
+            )
+        };
+        let certificate = read(&format!("{secret}-cert"), CERTIFICATE).await?.unwrap_or_default();
+        let key = read(&secret, KEY).await?.unwrap_or_default();
+        let set = match CaSet::import(&certificate, &key) {
+            Ok(set) => set,
+            Err(_) if !is_required => return Ok(Ok(None)),
+            Err(_) => return Ok(Err(Conflict::StrimziCa { secret })),
+        };
+        entries.insert(certificate_entry.to_owned(), set.certificates());
+        entries.insert(key_entry.to_owned(), set.keys().reveal().to_owned());
+    }
+    Ok(Ok((stored != Some(&entries)).then_some(entries)))
+}
+
+/// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets.
+pub(super) async fn publish(client: &Client, spec: &Spec, sets: [&CaSet; 2]) -> kube::Result<()> {
+    let names = spec.layout.ca_secrets(&spec.name).filter(|_| spec.adoption.is_none());
+    let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
+    for (name, set) in names.into_iter().flatten().zip(sets) {
+        let (name, bundle) = (format!("{name}-cert"), set.certificates());
+        let found = api.get_opt(&name).await?.map(secret_data);
+        let entry = |key: &str| found.as_ref()?.get(key).cloned();
+        if entry(CERTIFICATE).is_some_and(|it| it.trim() == bundle.trim()) {
+            continue;
+        }
+        let password =
+            entry(STORE_PASSWORD).unwrap_or_else(|| random_text(&rand::random::<[u8; 32]>()));
+        let store = trust_store(&bundle, &sasl::Secret::new(&password))
+            .map_err(|error| kube::Error::Service(error.into()))?;
+        let data =
+            [(CERTIFICATE, bundle.into()), (STORE, store), (STORE_PASSWORD, password.into())];
+        let data = data.map(|(key, bytes)| (key.to_owned(), ByteString(bytes)));
+        let mut metadata = metadata(spec, &name, None);
+        fence(&mut metadata);
+        let secret = Secret { metadata, data: Some(data.into()), ..Secret::default() };
+        apply_secret(&api, secret, SecretWrite { is_new: found.is_none(), dry_run: false }).await?;
+    }
+    Ok(())
+}
