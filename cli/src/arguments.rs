@@ -25,7 +25,7 @@ use crate::rebalance::Rebalance;
 use crate::report::ReportArguments;
 use crate::schema::SchemaCommand;
 use crate::status::Status;
-use crate::strimzi::ImportStrimzi;
+use crate::strimzi::{Adopt, ImportStrimzi};
 use crate::tenant::TenantCommand;
 use crate::top::TopCommand;
 use crate::topic::TopicCommand;
@@ -153,6 +153,9 @@ pub(crate) enum Command {
     /// prints the result without applying it. Settings that have no equivalent are listed on stderr
     /// with a suggested action. To copy the data with its offsets, add --link.
     ImportStrimzi(ImportStrimzi),
+    /// Take over a running cluster in place, one node at a time.
+    #[command(subcommand)]
+    Adopt(Adopt),
     /// Print a shell completion script for commands, topics and groups.
     Completion {
         /// Shell to generate the script for.

@@ -4,6 +4,7 @@
 //! The names match the certificates and need no DNS resolution.
 
 mod connect;
+mod edit;
 mod mirror;
 #[cfg(test)]
 pub(crate) mod mock;
@@ -20,7 +21,8 @@ mod tunnel;
 pub(crate) use connect::ConnectResources;
 pub(crate) use namespace::{
     ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_CONNECTOR,
-    KAFKA_MIRROR, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
+    KAFKA_MIRROR, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD, SECRET,
+    SERVICE,
 };
 pub(crate) use pods::is_ready;
 pub(crate) use resource::{Node, condition, items, nodes};
@@ -29,7 +31,7 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use barnabas_crds::cluster::ListenerAuthenticationType;
+use barnabas_crds::cluster::{Layout, ListenerAuthenticationType};
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -37,10 +39,10 @@ use clap::Args;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use kube::config::Kubeconfig;
+use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-use self::namespace::SECRET;
 use self::pods::PodDialer;
 use self::resource::{
     broker_pods, has_credentials, is_service, open_port, port_for, shared_cluster,
@@ -228,9 +230,11 @@ impl KubernetesArguments {
         port: u16,
     ) -> Result<ResolvedConnection> {
         let name = cluster.name_any();
+        let layout = Layout::deserialize(&cluster.data["spec"]["layout"]).unwrap_or_default();
         let Namespace { client, name: namespace } = namespace;
         if Box::pin(self.server()).await?.is_in_cluster {
-            let bootstrap = vec![format!("{name}-bootstrap.{namespace}.svc:{port}")];
+            let service = layout.bootstrap_service(&name);
+            let bootstrap = vec![format!("{service}.{namespace}.svc:{port}")];
             return Ok(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap });
         }
         let pods = broker_pods(&cluster.data);
@@ -241,7 +245,8 @@ impl KubernetesArguments {
             );
             return Err(Error::NotFound(text));
         }
-        let host = |pod: String| format!("{pod}.{name}-brokers.{namespace}.svc:{port}");
+        let service = layout.headless_service(&name);
+        let host = |pod: String| format!("{pod}.{service}.{namespace}.svc:{port}");
         let bootstrap = pods.into_iter().map(host).collect();
         Ok(ResolvedConnection { dialer: Arc::new(PodDialer::new(client)), properties, bootstrap })
     }
@@ -396,7 +401,7 @@ async fn user_properties(namespace: &Namespace, user: &str) -> Result<Properties
 }
 
 /// Decodes a Secret value as UTF-8.
-fn secret_text(secret: &Value, key: &str) -> Option<String> {
+pub(crate) fn secret_text(secret: &Value, key: &str) -> Option<String> {
     let bytes = STANDARD.decode(secret["data"][key].as_str()?).ok()?;
     String::from_utf8(bytes).ok()
 }

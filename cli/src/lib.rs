@@ -14,7 +14,7 @@
 //! * `cluster`: CLI extensions to `barnabas-client`;
 //! * `registry`: schema registry credentials, failover and the schema cache;
 //! * `manifest`: generates custom resources for `--yaml`;
-//! * `strimzi`: converts Strimzi resources;
+//! * `strimzi`: converts Strimzi resources, and adopts their clusters;
 //! * `kafka_tools`: stands in for Apache Kafka's tools in the drop-in image;
 //! * `reassignment`: runs replica moves and their throttles;
 //! * `undo`: the commands that revert a change;
@@ -232,6 +232,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::ImportStrimzi(import) => {
             Box::pin(strimzi::run(&arguments.connection, import)).await
         }
+        Command::Adopt(command) => Box::pin(strimzi::adopt(&arguments.connection, command)).await,
         Command::Completion { shell } => Ok(Report::default().with_text(script(*shell).to_owned())),
         Command::Version => Ok(version()),
         Command::Complete { words } => Ok(Box::pin(completions(words)).await),

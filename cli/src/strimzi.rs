@@ -8,6 +8,7 @@
 //! The output must pass admission and must not widen access: if the cluster used authorization,
 //! unauthenticated listeners get authentication.
 
+mod adopt;
 mod advice;
 mod cluster;
 pub(crate) mod configs;
@@ -32,11 +33,12 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::Value;
 
+pub(crate) use self::adopt::{Adopt, run as adopt};
 use self::connect::{Surroundings, UserAccess};
 use self::names::cluster_name;
-use self::object::{Notes, Object};
+use self::object::{Mode, Notes, Object};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::KubernetesArguments;
@@ -64,6 +66,9 @@ pub(crate) struct ImportStrimzi {
     /// Namespace in the link's source address (default: that of the Kafka resource).
     #[arg(long, value_name = "NAME", requires = "link")]
     source_namespace: Option<String>,
+    /// Keep SCRAM listeners without TLS as they are. By default they get TLS.
+    #[arg(long)]
+    allow_plaintext: bool,
 }
 
 /// The converted resources, with notes and errors for the user.
@@ -88,7 +93,8 @@ pub(crate) async fn run(
     if import.link && kafkas.is_empty() {
         return Err(Error::Usage("--link requires a Kafka resource in the input".to_owned()));
     }
-    let mut conversion = convert(all)?;
+    let mode = if import.allow_plaintext { Mode::CopyWithPlaintext } else { Mode::Copy };
+    let mut conversion = convert_as(all, mode)?;
     for kafka in kafkas.iter().filter(|_| import.link) {
         conversion.add_link(kafka, import.source_namespace.as_deref());
     }
@@ -123,8 +129,13 @@ fn read_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec
     documents::read_files(files)
 }
 
+#[cfg(test)]
 fn convert(documents: Vec<Value>) -> Result<Conversion> {
-    let all = documents.into_iter().map(Object::read);
+    convert_as(documents, Mode::Copy)
+}
+
+fn convert_as(documents: Vec<Value>, mode: Mode) -> Result<Conversion> {
+    let all = documents.into_iter().map(|it| Object::read_as(it, mode));
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
     let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_convertible);
     if let Some(Object { kind, .. }) = all.iter().find(|object| object.name.is_empty()) {
@@ -203,12 +214,7 @@ fn namespace(all: &[Object]) -> Result<String> {
 
 impl Conversion {
     fn add(&mut self, kind: &str, name: &str, spec: &Value) {
-        self.resources.push(json!({
-            "apiVersion": "kafka.barnabas.dev/v1alpha1",
-            "kind": kind,
-            "metadata": {"name": name},
-            "spec": spec,
-        }));
+        self.resources.push(object::resource(kind, name, spec));
     }
 
     fn add_cluster(&mut self, mut kafka: Object, mut pools: Vec<Object>, is_authorized: bool) {

@@ -27,8 +27,8 @@ pub(crate) const KAFKA_CLUSTER_LINK: ApiKind = custom_kind("KafkaClusterLink", "
 pub(crate) const POD: ApiKind = core_kind("Pod", "pods");
 pub(crate) const CLAIM: ApiKind = core_kind("PersistentVolumeClaim", "persistentvolumeclaims");
 pub(crate) const EVENT: ApiKind = core_kind("Event", "events");
-pub(super) const SECRET: ApiKind = core_kind("Secret", "secrets");
-pub(super) const SERVICE: ApiKind = core_kind("Service", "services");
+pub(crate) const SECRET: ApiKind = core_kind("Secret", "secrets");
+pub(crate) const SERVICE: ApiKind = core_kind("Service", "services");
 
 /// Maximum number of objects in a list.
 const OBJECTS_MAX: u32 = 5_000;
@@ -55,7 +55,7 @@ const fn core_kind(name: &'static str, plural: &'static str) -> ApiKind {
 }
 
 impl ApiKind {
-    pub(crate) fn new(
+    pub(crate) const fn new(
         group: &'static str,
         version: &'static str,
         name: &'static str,
@@ -73,7 +73,7 @@ impl ApiKind {
 /// A Kubernetes client scoped to a namespace.
 pub(crate) struct Namespace {
     pub(super) client: Client,
-    pub(super) name: String,
+    pub name: String,
 }
 
 impl Namespace {

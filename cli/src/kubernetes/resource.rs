@@ -26,7 +26,7 @@ pub(super) fn port_for(cluster: &Value, authentication: ListenerAuthenticationTy
         listeners.filter(|listener| listener["authentication"]["type"] == type_.name())
     });
     let is_outside = |listener: &Value| listener["type"].as_str().unwrap_or(INTERNAL) != INTERNAL;
-    port(matching.min_by_key(|listener| is_outside(listener))?)
+    port(matching.min_by_key(|it| (it["allowPlaintext"] == true, is_outside(it)))?)
 }
 
 fn port(listener: &Value) -> Option<u16> {

@@ -62,7 +62,9 @@ pub(super) fn spec(
     }
     put(&mut spec, "tieredStorage", tiered_storage(kafka, &name));
     put(&mut spec, "config", configs(kafka, "/spec/kafka/config", &broker::CONFIGS));
-    kafka.note_resource(
+    kafka.note_for_copy(
+        "",
+        &Value::Null,
         "addresses and CAs change: see `status.listeners` of the KafkaCluster for the addresses, \
          and the KafkaUser Secrets for the CA certificates",
     );

@@ -81,7 +81,7 @@ impl<'a> External<'a> {
         if ["advertisedHost", "annotations", "bootstrap"].iter().any(|it| !listener[it].is_null()) {
             let text = "host names and annotations are kept, but broker IDs may change. While both \
                         clusters run, they need different DNS names and static addresses";
-            kafka.note(at, &Value::Null, text);
+            kafka.note_for_copy(at, &Value::Null, text);
         }
         is_complete
     }
@@ -119,7 +119,11 @@ impl<'a> External<'a> {
             return;
         }
         if !is_routed {
-            kafka.note(&path, &port, "kept: check that it leads to the ports of the new Services");
+            kafka.note_for_copy(
+                &path,
+                &port,
+                "kept: check that it leads to the ports of the new Services",
+            );
         }
         listener["advertisedPort"] = port;
     }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::external::External;
 use super::oauth;
-use super::object::{Object, put};
+use super::object::{Mode, Object, put};
 
 /// Names of the broker's internal ports.
 const RESERVED: [&str; 3] = ["controller", "http", "replication"];
@@ -38,17 +38,24 @@ fn listener(kafka: &mut Object, base: &str, is_authorized: bool, earlier: &[Valu
         kafka.note(&path, &given, &format!("becomes {name}"));
     }
     let mut listener = json!({"name": name, "port": kafka.take(&format!("{base}/port"))});
+    let keeps_plaintext = kafka.mode != Mode::Copy
+        && kafka.field_equals(&format!("{base}/authentication/type"), "scram-sha-512")
+        && *kafka.peek(&format!("{base}/tls")) != true;
     let authentication =
         oauth::authentication(kafka, &format!("{base}/authentication"), &name, earlier).or_else(
             || authentication(kafka, base, is_authorized).map(|kind| json!({"type": kind})),
         );
     let path = format!("{base}/tls");
     let given = kafka.take(&path);
-    if authentication.is_some() && given != true {
-        kafka.note(&path, &given, "becomes true, since authentication requires TLS");
-    }
-    if authentication.is_some() || given == true {
+    if keeps_plaintext {
+        listener["allowPlaintext"] = json!(true);
+    } else if authentication.is_some() || given == true {
         listener["tls"] = json!(true);
+        if given != true {
+            let text = "becomes true, since authentication requires TLS. For SCRAM, see \
+                        --allow-plaintext";
+            kafka.note(&path, &given, text);
+        }
     }
     put(&mut listener, "authentication", json!(authentication));
     put(&mut listener, "networkPolicy", network_policy(kafka, base));
@@ -193,7 +200,7 @@ fn certificate(kafka: &mut Object, base: &str, listener: &mut Value) {
         let secret = kafka.take(&format!("{path}/secretName"));
         let text = "copy this Secret to the new namespace. The certificate must cover the new \
              addresses. Add its CA as `ca.crt` unless the CA is public";
-        kafka.note(&path, &secret, text);
+        kafka.note_for_copy(&path, &secret, text);
         put(listener, "certificate", secret);
     }
 }
@@ -214,6 +221,21 @@ mod tests {
         let mut notes = Notes::default();
         kafka.finish(&mut notes);
         (converted, notes.lines().join("\n"))
+    }
+
+    #[test]
+    fn keeps_scram_without_tls_only_on_request() {
+        for (mode, kind, is_kept) in [
+            (Mode::Copy, "scram-sha-512", false),
+            (Mode::CopyWithPlaintext, "scram-sha-512", true),
+            (Mode::CopyWithPlaintext, "custom", false),
+        ] {
+            let listener = json!({"name": "a", "type": "nodeport", "tls": false, "authentication": {"type": kind}});
+            let kafka = json!({"kind": "Kafka", "spec": {"kafka": {"listeners": [listener]}}});
+            let converted = listeners(&mut Object::read_as(kafka, mode), &mut [], true).remove(0);
+            assert_eq!(converted["allowPlaintext"] == true, is_kept, "{converted}");
+            assert_eq!(converted["tls"] == true, !is_kept, "{converted}");
+        }
     }
 
     #[test]

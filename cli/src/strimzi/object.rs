@@ -44,6 +44,17 @@ impl Notes {
     }
 }
 
+/// The purpose of a conversion.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// A new cluster.
+    Copy,
+    /// A new cluster that keeps SCRAM listeners without TLS.
+    CopyWithPlaintext,
+    /// An adoption, in which every note is a difference that clients might notice.
+    InPlace,
+}
+
 /// A Strimzi resource whose fields are addressed by JSON pointer.
 pub(crate) struct Object {
     pub version: String,
@@ -53,12 +64,17 @@ pub(crate) struct Object {
     pub namespace: String,
     /// Value of the `strimzi.io/cluster` label, or empty.
     pub cluster: String,
+    pub(super) mode: Mode,
     fields: Value,
     notes: Vec<String>,
 }
 
 impl Object {
-    pub(crate) fn read(mut fields: Value) -> Self {
+    pub(crate) fn read(fields: Value) -> Self {
+        Self::read_as(fields, Mode::Copy)
+    }
+
+    pub(super) fn read_as(mut fields: Value, mode: Mode) -> Self {
         numbers::normalize(&mut fields);
         let mut taken = |path: &str| match fields.pointer_mut(path).map(Value::take) {
             Some(Value::String(text)) => text,
@@ -69,7 +85,7 @@ impl Object {
         let namespace = taken("/metadata/namespace");
         let cluster = taken("/metadata/labels/strimzi.io~1cluster");
         let notes = Vec::new();
-        let mut object = Self { version, kind, name, namespace, cluster, fields, notes };
+        let mut object = Self { version, kind, name, namespace, cluster, mode, fields, notes };
         for path in GENERATED {
             object.take(path);
         }
@@ -145,6 +161,16 @@ impl Object {
         self.notes.push(line(&dotted_path(path), value, text));
     }
 
+    /// Adds a note that concerns only a new cluster, about a field or, without a `path`, about the
+    /// resource.
+    pub(super) fn note_for_copy(&mut self, path: &str, value: &Value, text: &str) {
+        match (self.mode, path) {
+            (Mode::InPlace, _) => {}
+            (_, "") => self.note_resource(text),
+            _ => self.note(path, value, text),
+        }
+    }
+
     /// Adds a note about the whole resource.
     pub(super) fn note_resource(&mut self, text: &str) {
         self.notes.push(text.to_owned());
@@ -159,6 +185,12 @@ impl Object {
             notes.add(&self.kind, &self.name, &text);
         }
     }
+}
+
+/// A Barnabas resource.
+pub(super) fn resource(kind: &str, name: &str, spec: &Value) -> Value {
+    let version = "kafka.barnabas.dev/v1alpha1";
+    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
 }
 
 /// Sets a field unless `value` is null.

@@ -4,7 +4,7 @@ use barnabas_crds::quantity::{Quantity, bytes};
 use serde_json::{Value, json};
 
 use super::names::shorten;
-use super::object::{Object, dotted_path, put};
+use super::object::{Mode, Object, dotted_path, put};
 use super::{metadata, selectors};
 
 /// Maximum length of a pool name, alone and combined with the cluster name.
@@ -71,10 +71,14 @@ pub(super) fn node_pools(
         return Err("has no controllers: its KafkaNodePools have to be in the input".to_owned());
     }
     if ![1, 3, 5].contains(&controllers) {
-        kafka.note_resource(&format!(
-            "not all of its {controllers} controllers will vote: the operator keeps 1, 3 or 5 \
+        kafka.note_for_copy(
+            "",
+            &Value::Null,
+            &format!(
+                "not all of its {controllers} controllers will vote: the operator keeps 1, 3 or 5 \
              voters"
-        ));
+            ),
+        );
     }
     Ok(converted)
 }
@@ -98,7 +102,7 @@ fn node_pool(
     let replicas = object.take_clamped_int(&path, 0, 1000).as_i64();
     let Some(replicas) = replicas else { return Ok(None) };
     if replicas == 0 {
-        object.note_resource("left out: it has no nodes");
+        object.note_for_copy("", &Value::Null, "left out: it has no nodes");
         return Ok(None);
     }
     let roles = match object.take(&format!("{at}/roles")) {
@@ -200,13 +204,16 @@ pub(super) fn template(object: &mut Object, at: &str) -> Value {
     for name in POD {
         let path = format!("{at}/{name}");
         let mut value = object.take(&path);
-        if value.to_string().contains("strimzi.io/") {
+        if object.mode == Mode::InPlace {
+            value = selectors::for_adopted_pods(&value);
+        }
+        if object.mode != Mode::InPlace && value.to_string().contains("strimzi.io/") {
             let text = "left out: refers to labels that only Strimzi pods have. Barnabas spreads \
                         pods over zones and nodes by default";
             object.note(&path, &Value::Null, text);
         } else {
             for text in selectors::translate(&mut value, &cluster) {
-                object.note(&path, &Value::Null, &text);
+                object.note_for_copy(&path, &Value::Null, &text);
             }
             put(&mut template, name, value);
         }

@@ -25,6 +25,13 @@ pub(super) fn translate(value: &mut Value, cluster: &str) -> Vec<String> {
     }
 }
 
+/// Adopted pods keep Strimzi's other labels.
+pub(super) fn for_adopted_pods(value: &Value) -> Value {
+    let text = value.to_string().replace("strimzi.io/pool-name", "kafka.barnabas.dev/pool");
+    let text = text.replace("strimzi.io/controller-role", "kafka.barnabas.dev/controller");
+    serde_json::from_str(&text).unwrap_or_default()
+}
+
 fn selector(selector: &mut Value, cluster: &str) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(Value::Object(labels)) = selector.get_mut("matchLabels") {

@@ -1,3 +1,5 @@
+use serde_json::json;
+
 use super::*;
 
 const CLUSTER: &str = include_str!("tests/cluster.yaml");

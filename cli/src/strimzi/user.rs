@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::metadata;
 use super::names::cluster_name;
-use super::object::{Object, put};
+use super::object::{Mode, Object, put};
 use crate::acl::items::{KINDS, Rule, items};
 
 /// Label and annotation prefixes that the operator reserves on Secrets.
@@ -33,12 +33,15 @@ pub(super) fn spec(
     has_full_access: bool,
     oauth_provider: Option<&str>,
 ) -> Result<Value, String> {
+    let principal = principal(user);
     let mut spec = json!({
         "clusterRef": {"name": cluster_name(&user.cluster)},
         "authentication": authentication(user, oauth_provider),
     });
     if spec["authentication"]["type"] == "oauth" {
         spec["userName"] = json!(user.name);
+    } else if user.mode == Mode::InPlace && principal != user.name {
+        spec["userName"] = json!(principal);
     }
     let template = metadata::take(user, "/spec/template/secret/metadata", &RESERVED);
     put(&mut spec, "secretTemplate", template);
@@ -72,6 +75,9 @@ fn authentication(user: &mut Object, oauth_provider: Option<&str>) -> Value {
             let key = user.take_string(&format!("{source}/key"));
             let chosen =
                 user.take_string(&format!("{source}/name")).filter(|name| *name != user.name);
+            if user.mode == Mode::InPlace && chosen.is_none() {
+                return json!({"type": "scram-sha-512"});
+            }
             let text = if chosen.is_some() {
                 "copy the Secret with its password, which `passwordFrom` names, to the new \
                  namespace"
@@ -79,11 +85,12 @@ fn authentication(user: &mut Object, oauth_provider: Option<&str>) -> Value {
                 "copy its password from Strimzi's Secret to a Secret NAME-strimzi in the new \
                  namespace, with the key `password`. Or remove `passwordFrom` for a new password"
             };
-            user.note_resource(text);
+            user.note_for_copy("", &Value::Null, text);
             let key = key.filter(|_| chosen.is_some()).unwrap_or_else(|| "password".to_owned());
             let secret = chosen.unwrap_or_else(|| format!("{}-strimzi", user.name));
             json!({"type": "scram-sha-512", "passwordFrom": {"name": secret, "key": key}})
         }
+        Some("tls" | "tls-external") if user.mode == Mode::InPlace => json!({"type": kind}),
         Some("tls") => {
             user.note_resource(
                 "gets a new certificate, in a Secret of the same name. To accept the old \

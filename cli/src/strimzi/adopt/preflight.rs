@@ -1,0 +1,93 @@
+//! Runs `barnabas-broker preflight` on a volume while Kafka still uses it.
+
+use serde_json::{Value, json};
+
+use super::found::{Node, STATEFUL_SET, Scope, name_of};
+use super::wait::{self, Poll};
+use crate::error::{Error, Result};
+use crate::kubernetes::{POD, items};
+use crate::text::print_note;
+
+/// The reasons for which a container waits while all is well.
+const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
+
+/// This also pulls the image onto the node before Kafka stops.
+pub(super) async fn run(scope: &Scope, node: &Node) -> Result<()> {
+    let namespace = &scope.namespace;
+    let set = json!(namespace.get(STATEFUL_SET, &node.set).await?);
+    let pod = pod(&set, &json!(namespace.get(POD, &node.pod).await?), node);
+    let name = name_of(&pod);
+    namespace.delete(POD, name).await?;
+    wait::pod_gone(scope, name, "KafkaCluster").await?;
+    namespace.create(POD, &pod).await?;
+    let ended = wait::until(async || {
+        let pod = namespace.get(POD, name).await?;
+        let status = &pod.data["status"];
+        let waiting = &status["containerStatuses"][0]["state"]["waiting"];
+        Ok(match (status["phase"].as_str(), waiting["reason"].as_str()) {
+            (Some("Succeeded" | "Failed"), _) => Poll::Done(pod),
+            (_, Some(reason)) if !STARTING.contains(&reason) => {
+                Poll::Stalled(format!("pod {name} cannot start: {reason}: {}", waiting["message"]))
+            }
+            _ => Poll::Pending(format!("running the preflight check of {}", node.pod)),
+        })
+    })
+    .await?;
+    let container = name_of_container(&pod);
+    let status = &ended.data["status"];
+    let report = namespace.log(&ended, container, false).await;
+    let report = report.unwrap_or_else(|error| format!("{error}; {}", status["message"]));
+    namespace.delete(POD, name).await?;
+    report.lines().filter(|it| !it.is_empty()).for_each(print_note);
+    if status["phase"] == "Succeeded" {
+        return Ok(());
+    }
+    Err(Error::Failed(format!("the preflight check failed, so Kafka still runs {}", node.pod)))
+}
+
+fn name_of_container(pod: &Value) -> &str {
+    pod["spec"]["containers"][0]["name"].as_str().unwrap_or_default()
+}
+
+/// The node's future pod, beside the `running` one. No Service selects it. The volume is read-only,
+/// so that the kubelet changes neither its owners nor its SELinux labels.
+pub(super) fn pod(set: &Value, running: &Value, node: &Node) -> Value {
+    let template = &set["spec"]["template"];
+    let (mut spec, mut container) =
+        (template["spec"].clone(), template["spec"]["containers"][0].clone());
+    let is_config = |it: &&Value| {
+        it.as_str().is_some_and(|it| it.starts_with("--config=") || it.starts_with("--override="))
+    };
+    let command = json!("preflight");
+    container["args"] = [&command]
+        .into_iter()
+        .chain(items(&container["args"]).filter(is_config))
+        .cloned()
+        .collect();
+    for field in ["startupProbe", "livenessProbe", "readinessProbe", "ports"] {
+        container[field] = Value::Null;
+    }
+    // The node has no room for a second broker's requests.
+    container["resources"]["requests"] = json!({"cpu": "1m", "memory": "16Mi"});
+    let volume = name_of(&set["spec"]["volumeClaimTemplates"][0]);
+    let claim = json!({"claimName": format!("{volume}-{}", node.pod), "readOnly": true});
+    let data = json!({"name": volume, "persistentVolumeClaim": claim});
+    spec["volumes"] = items(&spec["volumes"]).chain([&data]).cloned().collect();
+    spec["containers"] = json!([container]);
+    spec["nodeName"] = running["spec"]["nodeName"].clone();
+    spec["restartPolicy"] = json!("Never");
+    for field in ["affinity", "topologySpreadConstraints", "initContainers"] {
+        spec[field] = Value::Null;
+    }
+    let mut owners = set["metadata"]["ownerReferences"].clone();
+    if let Some(owner) = owners.get_mut(0) {
+        owner["controller"] = json!(false);
+    }
+    let metadata = json!({
+        "name": format!("{}-preflight", node.pod),
+        "labels": {"apps.kubernetes.io/pod-index": node.id.to_string(), "sidecar.istio.io/inject": "false"},
+        "annotations": template["metadata"]["annotations"],
+        "ownerReferences": owners,
+    });
+    json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+}
