@@ -24,6 +24,7 @@ jobs:
         - replacement
         - lifetime
         - console
+        - adoption
         - gitops
         - installation
         - kind

@@ -1,6 +1,7 @@
 //! Scenarios that apply user actions and failures to real pods. Each has its own namespace; all
 //! share one Kubernetes cluster and one operator.
 
+mod adoption;
 mod aliases;
 mod application;
 mod auth_probe;
@@ -73,6 +74,7 @@ mod single_node_scale_up;
 mod small_volumes;
 mod steady_load;
 mod store;
+mod strimzi_acls;
 mod team_limits;
 mod tenant;
 mod tenant_enforcement;
@@ -325,6 +327,15 @@ const GITOPS: &[Scenario] = &[
     Scenario { name: "flux", isolation: Isolation::ALONE, run: |it| gitops::run(it, gitops::FLUX) },
 ];
 
+/// Scenarios that start with a Strimzi cluster. They run in the `adoption` stage, or when named.
+const ADOPTION: &[Scenario] = &[
+    Scenario { name: "adoption", isolation: Isolation::ALONE, run: adoption::node_by_node },
+    Scenario { name: "strimzi-layout", isolation: Isolation::ALONE, run: adoption::with_a_stop },
+];
+
+/// Scenarios that run only when named.
+const ON_REQUEST: [&[Scenario]; 7] = [LONG, DAY_2, AVAILABILITY, BUCKET, CONNECT, GITOPS, ADOPTION];
+
 /// Timing-sensitive scenarios, which run alone after [`QUEUE`].
 const LAST: &[Scenario] = &[
     Scenario { name: "tenant-isolation", isolation: Isolation::ALONE, run: tenant_isolation::run },
@@ -402,6 +413,11 @@ pub fn with_gitops() -> Vec<String> {
     GITOPS.iter().map(|scenario| scenario.name.to_owned()).collect()
 }
 
+/// Returns the scenarios of the `adoption` stage.
+pub fn with_strimzi() -> Vec<String> {
+    ADOPTION.iter().map(|scenario| scenario.name.to_owned()).collect()
+}
+
 /// Installs the operator and runs the named scenarios, or all but the long ones.
 ///
 /// # Errors
@@ -430,9 +446,8 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
         })?;
     }
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
-    let queued = QUEUE.iter().filter(is_chosen).chain(
-        [LONG, DAY_2, AVAILABILITY, BUCKET, CONNECT, GITOPS].into_iter().flatten().filter(is_named),
-    );
+    let queued =
+        QUEUE.iter().filter(is_chosen).chain(ON_REQUEST.into_iter().flatten().filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
@@ -446,8 +461,8 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let lists = [QUEUE, LONG, DAY_2, AVAILABILITY, BUCKET, CONNECT, GITOPS, LAST, INSTALLATIONS];
-    lists.into_iter().flatten().map(|scenario| scenario.name).collect()
+    let lists = [QUEUE].into_iter().chain(ON_REQUEST).chain([LAST, INSTALLATIONS]);
+    lists.flatten().map(|scenario| scenario.name).collect()
 }
 
 /// Runs scenarios concurrently, as [`scheduler`] permits.

@@ -1,4 +1,4 @@
-//! Images for Kafka Connect, assembled without a registry from Maven's jars and the host's JDK.
+//! Images of Apache Kafka, assembled without a registry from Maven's jars and the host's JDK.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,22 +16,34 @@ pub const DEBEZIUM_IMAGE: &str = "localhost/debezium-postgres:3.7.1";
 /// The plugin image of `examples/postgres-sink`.
 const JDBC_IMAGE: &str = "localhost/debezium-jdbc:3.6.0";
 
+/// An image with the jars of a Kafka 4.3 broker in `/opt/kafka/libs`, and no start script.
+pub const KAFKA_IMAGE: &str = "localhost/kafka:4.3";
+
 const ARCHIVE: &str = "image.tar";
 
-/// Loads the images into every node. The first call on a host builds them.
+const TOOLS: [(&str, &str); 3] =
+    [("jlink", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("busybox", "busybox-static")];
+
+/// Loads the images for Kafka Connect into every node. The first call on a host builds them.
 ///
 /// # Errors
 ///
 /// Fails if an image cannot be built or containerd rejects it.
 pub fn load_images(cluster: &LocalCluster) -> Result<()> {
-    packages::ensure(&[
-        ("jlink", "openjdk-17-jdk-headless"),
-        ("mvn", "maven"),
-        ("busybox", "busybox-static"),
-    ])?;
+    packages::ensure(&TOOLS)?;
     cluster.load_archive(&archive("testkit/connect/worker", WORKER_IMAGE, assemble_worker)?)?;
     cluster.load_archive(&archive("examples/postgres-sink", JDBC_IMAGE, assemble_debezium)?)?;
     cluster.load_archive(&archive("testkit/connect/debezium", DEBEZIUM_IMAGE, assemble_debezium)?)
+}
+
+/// Like [`load_images`], for [`KAFKA_IMAGE`].
+///
+/// # Errors
+///
+/// See [`load_images`].
+pub fn load_kafka_image(cluster: &LocalCluster) -> Result<()> {
+    packages::ensure(&TOOLS)?;
+    cluster.load_archive(&archive("e2e/clients/kafka-previous", KAFKA_IMAGE, assemble_worker)?)
 }
 
 /// Returns the cached archive of the image that `assemble` builds from the directory `sources`.
@@ -58,7 +70,8 @@ fn archive(
 
 fn assemble_worker(sources: &Path, root: &Path) -> Result<()> {
     clients::fetch(&sources.join("pom.xml"), &root.join("opt/kafka/libs"))?;
-    process::output(Command::new(sources.join("root.sh")).arg(root)).map(drop)
+    let script = repository().join("testkit/connect/worker/root.sh");
+    process::output(Command::new(script).arg(root)).map(drop)
 }
 
 fn assemble_debezium(sources: &Path, root: &Path) -> Result<()> {

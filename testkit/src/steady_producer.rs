@@ -86,6 +86,13 @@ impl SteadyProducer {
         Self::spawn(Client::Librdkafka, command)
     }
 
+    /// Like [`Self::transactional`], for `counted_load.py` with the configs of its producer and its
+    /// consumer. A mark fails unless the counts are exact.
+    pub fn counted(mut command: Command, configs: [&Path; 2]) -> Result<Self> {
+        add_script(&mut command, "counted_load.py")?.args(configs);
+        Self::spawn(Client::Librdkafka, command)
+    }
+
     /// The process ID.
     pub fn pid(&self) -> u32 {
         self.process.0.id()

@@ -152,7 +152,7 @@ fn round_trip(fixture: &Fixture<'_>, listener: &str, client: &dyn Client) -> Res
 }
 
 /// Returns a load balancer address. It is in the pod subnet, so an interface there must own it.
-fn add_address(fixture: &Fixture<'_>, number: u8) -> Result<Ipv4Addr> {
+pub(super) fn add_address(fixture: &Fixture<'_>, number: u8) -> Result<Ipv4Addr> {
     let address = fixture.local_cluster.slot().load_balancer(number);
     let arguments = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
     process::output(fixture.local_cluster.command_in_namespace("ip").args(arguments))?;
@@ -161,7 +161,11 @@ fn add_address(fixture: &Fixture<'_>, number: u8) -> Result<Ipv4Addr> {
 
 /// Simulates a load balancer controller. kube-proxy does the forwarding.
 fn assign_load_balancer(fixture: &Fixture<'_>, endpoint: &str, address: Ipv4Addr) -> Result<()> {
-    let service = format!("service/{CLUSTER}-{endpoint}-partners");
+    assign_address(fixture, &format!("{CLUSTER}-{endpoint}-partners"), address)
+}
+
+pub(super) fn assign_address(fixture: &Fixture<'_>, name: &str, address: Ipv4Addr) -> Result<()> {
+    let service = format!("service/{name}");
     fixture.kubernetes.until(&format!("{service} exists"), READY_TIMEOUT, || {
         Ok(fixture.kubernetes.get(&fixture.namespace, &service)?.is_some())
     })?;

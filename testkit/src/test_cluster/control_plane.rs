@@ -147,6 +147,8 @@ fn api_server(layout: &Layout) -> Command {
         "--kubelet-preferred-address-types=InternalIP",
         "--allow-privileged=true",
         "--enable-priority-and-fairness=false",
+        // With Debian's etcd 3.4, this feature fails every watch without a resource version.
+        "--feature-gates=WatchList=false",
     ]);
     server.arg(format!("--advertise-address={}", slot.bridge()));
     server.arg(format!("--service-cluster-ip-range={}", slot.services()));

@@ -101,6 +101,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("availability", "Drains, lost nodes and rollouts by rack", availability),
     stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
     stage("connect-scenarios", "Debezium and MirrorMaker 2 on Kubernetes", connect_scenarios),
+    stage("adoption", "Adoption of a Strimzi cluster", adoption),
     stage("gitops", "The sync engines of Argo CD and Flux", gitops),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade from 0.3.0, and back", scenario::upgrade_operator),
@@ -584,6 +585,11 @@ fn bucket_scenarios() -> Result<Tally> {
 
 fn connect_scenarios() -> Result<Tally> {
     on_new_cluster(&format!("connect-{}", scenario::test_cluster_name()), &scenario::with_connect())
+}
+
+fn adoption() -> Result<Tally> {
+    let name = format!("adoption-{}", scenario::test_cluster_name());
+    on_new_cluster(&name, &scenario::with_strimzi())
 }
 
 fn gitops() -> Result<Tally> {

@@ -8,15 +8,14 @@ use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::pki::{Ca, Subject};
+use barnabas_testkit::ports;
 use barnabas_testkit::system::System;
-use barnabas_testkit::{ensure, ports};
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::manifests::example;
 use super::workers::TIMEOUT;
+use crate::scenario::strimzi_acls;
 
 /// The source's address in the example.
 pub(super) const STRIMZI_ADDRESS: &str = "shop-kafka-bootstrap.strimzi.svc:9093";
@@ -25,11 +24,6 @@ pub(super) const SERVICE: &str = "source";
 pub(in crate::scenario) const USER: &str = "mirror";
 /// Has characters that need escaping in a JAAS configuration.
 const PASSWORD: &str = r#"source "pass\word";"#;
-/// The protocol's codes for the resource types and operations in Strimzi's ACLs.
-const ACL_CODES: [(&str, i8); 5] =
-    [("topic", 2), ("group", 3), ("Read", 3), ("Describe", 8), ("DescribeConfigs", 10)];
-const LITERAL: i8 = 3;
-const ALLOW: i8 = 3;
 
 /// One broker. Its plaintext listener on loopback has full access.
 pub(in crate::scenario) struct Apache {
@@ -128,26 +122,5 @@ fn create_user(connection: &mut Connection) -> Result<()> {
     connection.set_read_timeout(TIMEOUT)?;
     connection.add_user(ScramMechanism::Sha512, USER, PASSWORD)?;
     let user: Value = serde_yaml::from_str(&example("strimzi-migration/source-user.yaml")?)?;
-    let code = |name: &Value| {
-        let found = ACL_CODES.iter().find(|(known, _)| name == known);
-        found.map(|(_, code)| *code).context(format!("no code for {name} in an ACL"))
-    };
-    let mut creations = Vec::new();
-    for acl in user["spec"]["authorization"]["acls"].as_array().context("no ACLs")? {
-        for operation in acl["operations"].as_array().context("no operations")? {
-            creations.push(AclCreation {
-                resource_type: code(&acl["resource"]["type"])?,
-                resource_name: acl["resource"]["name"].as_str().context("no name")?.to_owned(),
-                resource_pattern_type: LITERAL,
-                principal: format!("User:{USER}"),
-                host: "*".to_owned(),
-                operation: code(operation)?,
-                permission_type: ALLOW,
-            });
-        }
-    }
-    for result in connection.request(&CreateAclsRequest { creations }, 3)?.results {
-        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
-    }
-    Ok(())
+    strimzi_acls::create(connection, USER, &user)
 }
