@@ -120,7 +120,7 @@ fn operate(fixture: &Fixture<'_>, printed: &str) -> Result<()> {
     replace_cas(fixture, CLUSTER, &mut [&mut User::load(fixture, "clerk")?], || admin.renew())?;
     ensure!(count_orders(&admin)? == orders, "the orders changed with the CAs");
     // Clients that mount Strimzi's Secrets have the new CAs too.
-    Access::record(fixture, &access::SECURED[..4], &[0, 4])?.compare()?;
+    Access::record(fixture, &access::SECURED[..4], &[0, 4])?;
     await_backup(fixture, CLUSTER)?;
 
     fixture.in_sibling("restored", |restored| {

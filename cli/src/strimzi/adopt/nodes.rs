@@ -34,6 +34,7 @@ pub(super) async fn forward(
     }
     owners::edit_all(scope, found, owners::release).await?;
     if found.cluster.is_none() {
+        fence(scope).await?;
         scope.namespace.create(KAFKA_CLUSTER, cluster).await?;
     }
     for (position, node) in nodes.iter().enumerate().filter(|(_, it)| found.is_foreign(it.id)) {
@@ -52,6 +53,22 @@ pub(super) async fn forward(
         }
     }
     await_in_sync(scope).await
+}
+
+/// Creates the nodes' ServiceAccount as the operator would. If the operator of 0.4.0 still runs, it
+/// then stalls instead of starting pods on Strimzi's volumes.
+async fn fence(Scope { namespace, name }: &Scope) -> Result<()> {
+    let account = format!("{name}-broker");
+    if namespace.find(ACCOUNT, &account).await?.is_none() {
+        let labels = json!({
+            "app.kubernetes.io/managed-by": "barnabas-operator",
+            "kafka.barnabas.dev/cluster-since-0.5": name,
+        });
+        let metadata = json!({"name": account, "labels": labels});
+        let account = json!({"apiVersion": "v1", "kind": ACCOUNT.name, "metadata": metadata});
+        namespace.create(ACCOUNT, &account).await?;
+    }
+    Ok(())
 }
 
 async fn stop_kafka(scope: &Scope, found: &Found, node: &Node) -> Result<()> {

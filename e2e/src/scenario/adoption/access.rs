@@ -35,8 +35,20 @@ pub(super) struct Access<'a> {
 }
 
 impl<'a> Access<'a> {
-    /// Reads the credentials once, and records the decisions of the first broker.
+    /// Records the credentials and the decisions, once all brokers have the users and ACLs.
     pub(super) fn record(
+        fixture: &'a Fixture<'a>,
+        principals: &[Principal],
+        brokers: &'a [u32],
+    ) -> Result<Self> {
+        let mut access = None;
+        fixture.kubernetes.until("the brokers agree on access", TIMEOUT, || {
+            access.insert(Self::of_first(fixture, principals, brokers)?).compare().map(|()| true)
+        })?;
+        access.context("no decisions")
+    }
+
+    fn of_first(
         fixture: &'a Fixture<'a>,
         principals: &[Principal],
         brokers: &'a [u32],

@@ -44,6 +44,10 @@ impl<'a> Strimzi<'a> {
             });
             let outcome = strimzi.start(manifest).and_then(|()| work(&strimzi));
             is_done.store(true, Ordering::Relaxed);
+            if outcome.is_err() {
+                // The topics' finalizers would keep the namespace.
+                let _outcome = strimzi.release();
+            }
             outcome
         })
     }
@@ -95,6 +99,7 @@ impl<'a> Strimzi<'a> {
             "deployment",
             "shop-entity-operator",
             "--cascade=foreground",
+            "--ignore-not-found",
         ])?;
         let patch = r#"--patch={"metadata": {"ownerReferences": null, "finalizers": null}}"#;
         for object in

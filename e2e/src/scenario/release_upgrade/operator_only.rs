@@ -60,7 +60,50 @@ pub(in crate::scenario) fn from_0_4_0(fixture: &Fixture<'_>) -> Result<()> {
     brokers.await_healthy(3)?;
     ensure!(brokers.by_id(second.id)?.uid != second.uid, "the drain evicted no broker");
     brokers.verify(load)?;
-    verify_record(&user)
+    verify_record(&user)?;
+    fixture.in_sibling("new-fields", |it| leaves_new_fields_alone(it, &install_earlier))
+}
+
+/// The earlier CRD drops `layout` and `allowPlaintext`. Its operator must not act on the rest.
+fn leaves_new_fields_alone(
+    fixture: &Fixture<'_>,
+    roll_back: &dyn Fn() -> Result<()>,
+) -> Result<()> {
+    install_next(fixture)?;
+    let pools = json!([{"name": "all", "storage": {"size": "1Gi"}}]);
+    let scram = json!({
+        "name": "scram", "port": 9092, "allowPlaintext": true,
+        "authentication": {"type": "scram-sha-512"},
+    });
+    let clusters = [
+        (
+            "layout",
+            json!({"layout": "Strimzi", "listeners": secure_listeners(), "nodePools": pools}),
+        ),
+        ("plaintext", json!({"listeners": [scram], "nodePools": pools})),
+    ];
+    let apply = || -> Result<()> {
+        for (name, spec) in &clusters {
+            fixture.apply(&manifest("KafkaCluster", name, spec))?;
+            fixture.await_reconciled(name, ROLLOUT_TIMEOUT)?;
+        }
+        Ok(())
+    };
+    apply()?;
+    let objects = || {
+        let fields = r#"-ojsonpath={range .items[*]}{.metadata.uid} {.spec} {.data}{"\n"}{end}"#;
+        fixture.kubectl(&["get", "statefulsets,pods,pvc,services,configmaps", fields])
+    };
+    let before = objects()?;
+    roll_back()?;
+    for (name, _) in &clusters {
+        fixture.await_condition(&format!("kafkacluster/{name}"), "Stalled", "NameTaken")?;
+    }
+    ensure!(objects()? == before, "0.4.0 changed an object:\n{before}\n{}", objects()?);
+    install_next(fixture)?;
+    apply()?;
+    ensure!(objects()? == before, "the upgrade changed an object:\n{before}\n{}", objects()?);
+    Ok(())
 }
 
 fn load_images(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
