@@ -551,6 +551,10 @@ pub struct KafkaClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
+    /// The release of the operator that wrote this status. Absent up to 0.4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_version: Option<String>,
+
     /// The cluster's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
     /// true. `Warning` reports problems with the bucket.
     #[serde(default)]

@@ -18,8 +18,8 @@ const ORIGIN: &str = "^https://([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*\
 
 const NEEDS_SIGN_IN: &str = "console needs a way to sign in: set listener, oidc or both";
 const NEEDS_URL: &str = "console.oidc needs console.url, the address that browsers open";
-const NEEDS_SCRAM: &str = "console.listener must name a listener with SCRAM authentication; for \
-    an oauth listener, use console.oidc";
+const NEEDS_SCRAM: &str = "console.listener must name a listener with SCRAM authentication and \
+    TLS; for an oauth listener, use console.oidc";
 const NEEDS_OAUTH: &str =
     "console.oidc.listener must name a listener with authentication type oauth";
 

@@ -140,8 +140,8 @@ pub(crate) enum Conflict {
     Layout { object: String },
     /// Strimzi's CA cannot be imported.
     #[error(
-        "Secrets {secret} and {secret}-cert do not hold one CA with its key, as Strimzi generates \
-         it: restore them"
+        "cannot take over Strimzi's CA: Secrets {secret} and {secret}-cert must hold one CA with \
+         its key, and spec.clusterId must be set. For a new cluster, choose another name"
     )]
     StrimziCa { secret: String },
     /// A pool's node IDs have changed.

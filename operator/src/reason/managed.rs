@@ -73,7 +73,7 @@ reasons! {
             "A Secret with the KafkaUser's name has another owner.",
             "Recreate the KafkaUser under another name, and set `userName`.";
         AuthorizationDisabled:
-            "The user has `acls`, but its cluster has `authorization.type: none`.",
+            "A KafkaTenant or a user with `acls` is in a cluster with `authorization.type: none`.",
             "Remove the ACLs, or set the type to `simple` once all users have theirs.";
         NameReserved, InvalidSubject:
             "The name is reserved for a [tenant](../security/teams.md), or cannot match any \

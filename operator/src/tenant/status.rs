@@ -61,6 +61,11 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
         );
         return Health::reconciling(Reason::WaitingForCluster, message);
     };
+    if cluster.ignores_acls() {
+        let message = "the cluster has authorization.type: none, so that every user has full \
+                       access: set it to simple";
+        return Health::stalled(Reason::AuthorizationDisabled, message);
+    }
     let selected = tenant.spec.namespace_selector.namespace();
     if !is_watched(observed.watched, &namespace, selected) {
         let which = selected.map_or_else(
@@ -152,6 +157,15 @@ mod tests {
             namespaces: Vec::new(),
             warnings: Vec::new(),
         }
+    }
+
+    #[test]
+    fn stalls_without_authorization() {
+        let mut cluster = resource();
+        cluster.spec.layout = serde_json::from_value(json!("Strimzi")).unwrap();
+        cluster.spec.authorization = serde_json::from_value(json!({"type": "none"})).unwrap();
+        let (.., stalled) = reported(&json!({}), observed(Some(&cluster.into()), ALL));
+        assert_eq!(stalled.as_deref(), Some("AuthorizationDisabled"));
     }
 
     #[test]

@@ -2557,7 +2557,7 @@ spec:
               rule: '!has(self.restProxy) || [has(self.restProxy.listener) ? 0 : (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)].all(port, self.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext || l.port != port && (!has(self.restProxy.listener) || l.name != self.restProxy.listener)))'
             - message: 'this change would move restProxy to another listener and its authentication: set restProxy.listener to the listener that it should use'
               rule: '!has(self.restProxy) || has(self.restProxy.listener) || !has(oldSelf.restProxy) || has(oldSelf.restProxy.listener) || (oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : oldSelf.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? oldSelf.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : oldSelf.listeners.exists(l, has(l.authentication)) ? oldSelf.listeners.filter(l, has(l.authentication))[0].port : oldSelf.listeners[0].port) == (self.listeners.exists(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication)) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal'') && has(l.authentication))[0].port : self.listeners.exists(l, (!has(l.type) || l.type == ''internal'')) ? self.listeners.filter(l, (!has(l.type) || l.type == ''internal''))[0].port : self.listeners.exists(l, has(l.authentication)) ? self.listeners.filter(l, has(l.authentication))[0].port : self.listeners[0].port)'
-            - message: console.listener must name a listener with SCRAM authentication; for an oauth listener, use console.oidc
+            - message: console.listener must name a listener with SCRAM authentication and TLS; for an oauth listener, use console.oidc
               rule: '!has(self.console) || !has(self.console.listener) || self.listeners.exists(l, l.name == self.console.listener && has(l.tls) && l.tls && has(l.authentication) && l.authentication.type in [''scram-sha-256'', ''scram-sha-512''])'
             - message: console.oidc.listener must name a listener with authentication type oauth
               rule: '!has(self.console) || !has(self.console.oidc) || self.listeners.exists(l, l.name == self.console.oidc.listener && has(l.tls) && l.tls && has(l.authentication) && l.authentication.type in [''oauth''])'
@@ -2906,6 +2906,9 @@ spec:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
+              operatorVersion:
+                description: The release of the operator that wrote this status. Absent up to 0.4.
+                type: string
               partitions:
                 description: Partition health. Absent while the brokers are unreachable.
                 properties:
@@ -3216,6 +3219,8 @@ spec:
           rule: '!(has(self.spec.caSecretName) || has(self.spec.authority)) || self.spec.listeners.exists(l, has(l.tls) && l.tls)'
         - message: 'caSecretName and its deprecated alias authority differ: remove authority'
           rule: '!has(self.spec.caSecretName) || !has(self.spec.authority) || self.spec.caSecretName == self.spec.authority'
+        - message: 'the operator of 0.4 would ignore layout and allowPlaintext: upgrade it first'
+          rule: '!has(self.status) || has(self.status.operatorVersion) || !(has(self.spec.layout) && self.spec.layout == ''Strimzi'') && self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)'
         - message: 'layout cannot change, because it names the volumes and addresses: restore it'
           rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') == (has(oldSelf.spec.layout) && oldSelf.spec.layout == 'Strimzi') || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'LayoutMismatch'))
         - message: 'storage.volumeId cannot change, because it names the PVCs: restore it'

@@ -21,7 +21,7 @@ pub(super) fn blockers(found: &Found, converted: &Converted, now: Timestamp) -> 
     let mut all = Vec::from_iter(not_paused(&found.kafka));
     // A paused Kafka reports no versions. Strimzi 1.2 is known by this field.
     let security = &found.kafka["status"]["clusterSecurity"];
-    if security["authentication"]["type"] != "strimzi-mtls" {
+    if found.cluster.is_none() && security["authentication"]["type"] != "strimzi-mtls" {
         let text = "Strimzi reports no mTLS between the nodes in status.clusterSecurity: upgrade \
                     it to 1.2, and keep the default";
         all.push(text.to_owned());
@@ -55,6 +55,9 @@ pub(super) fn blockers(found: &Found, converted: &Converted, now: Timestamp) -> 
 
 /// Strimzi would otherwise take its nodes back.
 pub(super) fn not_paused(kafka: &Value) -> Option<String> {
+    if kafka.is_null() {
+        return None;
+    }
     if annotation(kafka, PAUSE) != Some("true") {
         return Some(format!(
             "Strimzi is not paused: set the annotation {PAUSE}: \"true\" on the Kafka, in Git if \

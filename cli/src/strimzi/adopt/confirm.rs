@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::super::object::resource;
 use super::convert::{Converted, convert_members};
-use super::found::{CONFIRMED, Found, POLICY, REQUESTS, Scope, TOPIC, name_of};
+use super::found::{CONFIRMED, Found, PAUSE, POLICY, REQUESTS, Scope, TOPIC, name_of};
 use super::nodes;
-use super::owners::{self, INSTANCE, RELEASED, SAVED_POD};
+use super::owners::{self, FENCED, INSTANCE, RELEASED, SAVED_POD};
 use super::wait::{self, Poll};
 use crate::error::{Error, Result};
 use crate::kubernetes::{ApiKind, KAFKA_CLUSTER, KAFKA_TOPIC, KAFKA_USER, POD, SECRET, items};
@@ -32,31 +32,44 @@ pub(super) async fn run(scope: &Scope, found: &Found) -> Result<Report> {
         let mark = |_: &Value| json!({"metadata": {"annotations": {CONFIRMED: "true"}}});
         namespace.edit(KAFKA_CLUSTER, name, mark).await?;
     }
-    stop_entity_operator(scope).await?;
-    // Topics and users may have changed until now.
-    let found = &Box::pin(Found::read(scope)).await?;
-    let converted = convert_members(found);
-    Box::pin(take_members(scope, found, &converted)).await?;
-    print_note("taking over the Services and PVCs");
-    owners::edit_all(scope, found, owners::release).await?;
-    owners::edit_all(scope, found, |it| take_over(name, it)).await?;
-    // Evictions fail for a pod that two budgets select.
-    namespace.delete(BUDGET, &format!("{name}-kafka")).await?;
-    namespace.edit(KAFKA_CLUSTER, name, |_| json!({"spec": {"adoption": null}})).await?;
+    // Afterwards, a missing KafkaUser is one that was deleted on purpose.
+    if found.cluster.as_ref().is_some_and(|it| !it["spec"]["adoption"].is_null()) {
+        Box::pin(hand_over(scope)).await?;
+    }
     wait::cluster(scope, None).await?;
     // The operator's policy now admits the clients.
     for policy in &found.policies {
         namespace.delete(POLICY, name_of(policy)).await?;
     }
     let mut report = Box::pin(manifests(scope)).await?;
-    let unconverted = converted.blockers.iter().map(|it| format!("changed meanwhile: {it}"));
-    report.failures.extend(unconverted.map(Error::Failed));
     report.warnings.push(
         "commit these manifests, and delete Strimzi's Kafka, KafkaNodePools, KafkaTopics and \
          KafkaUsers. Keep the Kafka paused until then"
             .to_owned(),
     );
     Ok(report)
+}
+
+async fn hand_over(scope: &Scope) -> Result<()> {
+    let (namespace, name) = (&scope.namespace, &scope.name);
+    stop_entity_operator(scope).await?;
+    // Topics and users may have changed until now.
+    let found = &Box::pin(Found::read(scope)).await?;
+    let converted = convert_members(found);
+    if !converted.blockers.is_empty() {
+        return Err(Error::Failed(format!(
+            "{}. To leave such a resource out and keep it in Kafka as it is, annotate it with \
+             {PAUSE}=true. Then repeat --confirm",
+            converted.blockers.join("; ")
+        )));
+    }
+    Box::pin(take_members(scope, found, &converted)).await?;
+    print_note("taking over the Services and PVCs");
+    owners::edit_all(scope, found, owners::release).await?;
+    owners::edit_all(scope, found, |it| take_over(name, it)).await?;
+    // Evictions fail for a pod that two budgets select.
+    namespace.delete(BUDGET, &format!("{name}-kafka")).await?;
+    namespace.edit(KAFKA_CLUSTER, name, |_| json!({"spec": {"adoption": null}})).await.map(drop)
 }
 
 async fn stop_entity_operator(Scope { namespace, name }: &Scope) -> Result<()> {
@@ -142,7 +155,7 @@ fn unmanage(topic: &Value) -> Value {
     }})
 }
 
-/// The operator adopts Services with its labels, and finds PVCs by name.
+/// The operator adopts Services and CA certificates with its labels, and finds PVCs by name.
 fn take_over(cluster: &str, object: &Value) -> Value {
     let mut patch = json!({"metadata": {"annotations": {RELEASED: null, SAVED_POD: null}}});
     if object["kind"] == "Service" {
@@ -150,6 +163,8 @@ fn take_over(cluster: &str, object: &Value) -> Value {
             "app.kubernetes.io/managed-by": "barnabas-operator",
             "kafka.barnabas.dev/cluster": cluster,
         });
+    } else if object["kind"] == "Secret" && name_of(object).ends_with("-cert") {
+        patch["metadata"]["labels"][FENCED] = json!(cluster);
     }
     patch
 }

@@ -76,7 +76,9 @@ struct Findings {
 
 pub(super) fn convert(found: &Found) -> Converted {
     let mut findings = Findings::default();
-    let cluster = convert_cluster(found, &mut findings);
+    // Strimzi is paused or gone by then, so that its resources say nothing about the nodes.
+    let is_new = found.cluster.is_none();
+    let cluster = if is_new { convert_cluster(found, &mut findings) } else { Value::Null };
     let mut converted = Converted { cluster, ..members(found, findings) };
     converted.notes.extend([
         "until --confirm, Strimzi manages topics and users: deleting its KafkaTopic or KafkaUser \
@@ -159,9 +161,13 @@ fn convert_cluster(found: &Found, findings: &mut Findings) -> Value {
     let mut kafka = read(&found.kafka);
     let mut pools: Vec<Object> = found.pools.iter().map(read).collect();
     let mut block = |why: &str| findings.blockers.add("Kafka", &found.name, why);
-    if found.kafka.is_null() {
-        block("is deleted, so the adoption cannot be checked: restore it, paused");
-        return Value::Null;
+    for (operator, managed) in [("topicOperator", &found.topics), ("userOperator", &found.users)] {
+        if !managed.is_empty() && found.kafka["spec"]["entityOperator"][operator].is_null() {
+            block(&format!(
+                "has no entityOperator.{operator}, and --confirm cannot stop a standalone one: \
+                 replace it"
+            ));
+        }
     }
     unsupported(&found.kafka["spec"]).iter().for_each(|why| block(why));
     let authorization = authorization(&mut kafka);

@@ -64,7 +64,9 @@ impl Found {
     pub(super) async fn read(Scope { namespace, name }: &Scope) -> Result<Self> {
         let cluster = namespace.find(KAFKA_CLUSTER, name).await?;
         let kafka = namespace.find(KAFKA, name).await?.unwrap_or_default();
-        if cluster.as_ref().is_some_and(|it| it["spec"]["layout"] != "Strimzi") {
+        let is_other =
+            |it: &Value| it["spec"]["adoption"].is_null() && annotation(it, CONFIRMED).is_none();
+        if cluster.as_ref().is_some_and(is_other) {
             let text = format!("KafkaCluster {name} exists and was not adopted from Strimzi");
             return Err(Error::Failed(text));
         }
@@ -98,8 +100,12 @@ impl Found {
     }
 
     pub(super) fn is_confirmed(&self) -> bool {
-        let is_confirmed = |it: &Value| annotation(it, CONFIRMED).is_some();
-        self.cluster.as_ref().is_some_and(|it| it["spec"]["adoption"].is_null() || is_confirmed(it))
+        self.cluster.as_ref().is_some_and(|it| annotation(it, CONFIRMED).is_some())
+    }
+
+    /// Without its Kafka, Strimzi neither starts nor stops a pod.
+    pub(super) fn has_kafka(&self) -> bool {
+        !self.kafka.is_null() && self.kafka["metadata"]["deletionTimestamp"].is_null()
     }
 
     /// Whether Strimzi is to run the node.

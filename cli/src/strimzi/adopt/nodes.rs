@@ -5,11 +5,11 @@ use serde_json::{Value, json};
 use super::found::{
     Found, KAFKA, Node, POD_SET, STATEFUL_SET, Scope, annotation, foreign_nodes, name_of,
 };
-use super::owners::{self, SAVED_POD};
+use super::owners::{self, FENCED, SAVED_POD};
 use super::wait::{self, Poll};
 use super::{checks, preflight};
 use crate::error::{Error, Result};
-use crate::kubernetes::{ApiKind, CLAIM, KAFKA_CLUSTER, SECRET, items};
+use crate::kubernetes::{ApiKind, CLAIM, KAFKA_CLUSTER, POD, SECRET, condition, items};
 use crate::output::Report;
 use crate::text::print_note;
 
@@ -45,6 +45,9 @@ pub(super) async fn forward(
             if !is_stopped {
                 Box::pin(stop_kafka(scope, found, node)).await?;
             }
+            if !found.has_kafka() {
+                scope.namespace.delete(POD, &node.pod).await?;
+            }
             wait::pod_gone(scope, &node.pod, POD_SET.name).await?;
             owners::select_pod(scope, found, &node.pod, true).await?;
             set_adoption(scope, None, |ids| ids.retain(|id| *id != node.id)).await?;
@@ -62,7 +65,7 @@ async fn fence(Scope { namespace, name }: &Scope) -> Result<()> {
     if namespace.find(ACCOUNT, &account).await?.is_none() {
         let labels = json!({
             "app.kubernetes.io/managed-by": "barnabas-operator",
-            "kafka.barnabas.dev/cluster-since-0.5": name,
+            FENCED: name,
         });
         let metadata = json!({"name": account, "labels": labels});
         let account = json!({"apiVersion": "v1", "kind": ACCOUNT.name, "metadata": metadata});
@@ -90,14 +93,7 @@ async fn stop_kafka(scope: &Scope, found: &Found, node: &Node) -> Result<()> {
 /// Returns all nodes, in the opposite order, and removes what the adoption has added.
 pub(super) async fn back(scope: &Scope, found: &Found) -> Result<Report> {
     let nodes = found.nodes();
-    let lost = |node: &&Node| found.listed_pod(node).is_none() && saved_pod(found, node).is_none();
-    if let Some(node) = nodes.iter().find(lost) {
-        return Err(Error::Failed(format!(
-            "StrimziPodSet {} or the saved copy of pod {} is gone, so no node was stopped: delete \
-             the KafkaCluster, and let Strimzi restore its pods",
-            node.set, node.pod
-        )));
-    }
+    check_way_back(scope, found).await?;
     // Stopped nodes come first, because the others wait for them.
     for node in nodes.iter().filter(|it| found.is_foreign(it.id) && found.listed_pod(it).is_none())
     {
@@ -111,6 +107,9 @@ pub(super) async fn back(scope: &Scope, found: &Found) -> Result<Report> {
     }
     if found.cluster.is_some() && !nodes.iter().all(|it| found.listed_pod(it).is_some()) {
         await_in_sync(scope).await?;
+    }
+    for node in &nodes {
+        await_ready(scope, &node.pod).await?;
     }
     let (namespace, name) = (&scope.namespace, &scope.name);
     namespace.delete(KAFKA_CLUSTER, name).await?;
@@ -127,6 +126,39 @@ pub(super) async fn back(scope: &Scope, found: &Found) -> Result<Report> {
     owners::edit_all(scope, found, |it| owners::restore(found, it)).await?;
     let text = "Strimzi runs all nodes again. Remove the pause annotation from its Kafka.\n";
     Ok(Report::default().with_text(text.to_owned()))
+}
+
+/// Fails if Strimzi could not start a node again.
+async fn check_way_back(scope: &Scope, found: &Found) -> Result<()> {
+    let nodes = found.nodes();
+    let missing = async |node: &Node| {
+        let Some(pod) = found.listed_pod(node).cloned().or_else(|| saved_pod(found, node)) else {
+            return Ok(Some(format!("StrimziPodSet {} or the saved pod {}", node.set, node.pod)));
+        };
+        let Some(account) = pod["spec"]["serviceAccountName"].as_str() else { return Ok(None) };
+        let is_gone = scope.namespace.find(ACCOUNT, account).await?.is_none();
+        Ok::<_, Error>(is_gone.then(|| format!("ServiceAccount {account}")))
+    };
+    let mut gone = (!found.has_kafka()).then(|| format!("Kafka {}", scope.name));
+    for node in &nodes {
+        gone = gone.or(missing(node).await?);
+    }
+    let remedy = match found.cluster {
+        Some(_) => format!("finish with --nodes {} and --confirm", nodes.len()),
+        None => "remove the pause annotation, so that Strimzi restores its pods".to_owned(),
+    };
+    gone.map_or(Ok(()), |it| {
+        Err(Error::Failed(format!("{it} is gone, so nothing was changed: {remedy}")))
+    })
+}
+
+async fn await_ready(scope: &Scope, pod: &str) -> Result<()> {
+    wait::until(async || {
+        let found = scope.namespace.find(POD, pod).await?.unwrap_or_default();
+        let is_ready = condition(&found, "Ready").is_some_and(|it| it["status"] == "True");
+        Ok(if is_ready { Poll::Done(()) } else { Poll::Pending(format!("waiting for {pod}")) })
+    })
+    .await
 }
 
 fn saved_pod(found: &Found, node: &Node) -> Option<Value> {

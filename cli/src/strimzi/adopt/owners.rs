@@ -13,6 +13,8 @@ pub(super) const RELEASED: &str = "kafka.barnabas.dev/strimzi-metadata";
 pub(super) const SAVED_POD: &str = "kafka.barnabas.dev/strimzi-pod";
 /// Argo CD prunes objects that have this label and no owner.
 pub(super) const INSTANCE: &str = "app.kubernetes.io/instance";
+/// The label of a cluster's objects that the operator of 0.4.0 must not recognize.
+pub(super) const FENCED: &str = "kafka.barnabas.dev/cluster-since-0.5";
 const POOL_NAME: &str = "strimzi.io/pool-name";
 /// The labels with the name of Strimzi's pods and of Barnabas's.
 const POD_NAMES: [&str; 2] = ["strimzi.io/pod-name", "statefulset.kubernetes.io/pod-name"];

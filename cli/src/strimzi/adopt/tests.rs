@@ -81,7 +81,8 @@ fn unsupported_settings_are_blockers() {
 #[test]
 fn unsafe_states_are_blockers() {
     type Edit = fn(&mut Found);
-    let cases: [(Edit, &str); 10] = [
+    let cases: [(Edit, &str); 11] = [
+        (|it| it.kafka["spec"]["entityOperator"] = Value::Null, "a standalone one"),
         (|it| it.kafka["metadata"]["annotations"][PAUSE] = json!("false"), "is not paused"),
         (|it| it.kafka["status"]["clusterSecurity"] = Value::Null, "upgrade it to 1.2"),
         (|it| it.pod_sets[0]["metadata"]["annotations"] = Value::Null, "upgrade it to 4.3"),
@@ -107,6 +108,15 @@ fn unsafe_states_are_blockers() {
         let found = blockers(edit);
         assert!(found.contains(expected), "{expected}: {found}");
     }
+}
+
+#[test]
+fn deleted_resources_do_not_block_the_way_forward() {
+    let found = blockers(|it| {
+        it.cluster = Some(convert(it).cluster);
+        (it.kafka, it.pools) = (Value::Null, Vec::new());
+    });
+    assert_eq!(found, "");
 }
 
 #[test]

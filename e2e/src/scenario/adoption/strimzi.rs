@@ -84,7 +84,8 @@ impl<'a> Strimzi<'a> {
         fixture.kubectl(&["annotate", &kafka, "strimzi.io/pause-reconciliation=true"])?;
         if !self.is_real {
             let paused = json!({"type": "ReconciliationPaused", "status": "True"});
-            let patch = json!({"status": {"conditions": [paused]}}).to_string();
+            let patch =
+                json!({"status": {"conditions": [paused], "observedGeneration": null}}).to_string();
             fixture.kubectl(&["patch", &kafka, "--type=merge", "-p", &patch])?;
         }
         let condition = "--for=condition=ReconciliationPaused";

@@ -100,10 +100,30 @@ fn leaves_new_fields_alone(
         fixture.await_condition(&format!("kafkacluster/{name}"), "Stalled", "NameTaken")?;
     }
     ensure!(objects()? == before, "0.4.0 changed an object:\n{before}\n{}", objects()?);
+    rejects_new_fields(fixture, &clusters[1].1)?;
     install_next(fixture)?;
     apply()?;
     ensure!(objects()? == before, "the upgrade changed an object:\n{before}\n{}", objects()?);
     Ok(())
+}
+
+/// With the new CRDs, the earlier operator starts no cluster with the new fields either.
+fn rejects_new_fields(fixture: &Fixture<'_>, spec: &Value) -> Result<()> {
+    let crd = repository().join("manifests/crds/kafkaclusters.yaml").display().to_string();
+    let replace =
+        ["apply", "--server-side", "--force-conflicts", "--field-manager=helm", "-f", &crd];
+    fixture.kubectl(&replace)?;
+    fixture.kubernetes.until("the new CRD is served", ROLLOUT_TIMEOUT, || {
+        fixture.apply(&manifest("KafkaCluster", "early", spec)).map(|()| true)
+    })?;
+    let log = ["logs", "-n", OPERATOR_NAMESPACE, "deployment/barnabas-operator"];
+    fixture.kubernetes.until("the earlier operator is rejected", ROLLOUT_TIMEOUT, || {
+        let log = fixture.kubernetes.kubectl(&log)?;
+        Ok(log.lines().any(|it| it.contains("early") && it.contains("upgrade it first")))
+    })?;
+    let objects = fixture.kubectl(&["get", "statefulsets,services,configmaps", "-oname"])?;
+    ensure!(!objects.contains("early"), "0.4.0 created {objects}");
+    fixture.kubectl(&["delete", "kafkacluster", "early"]).map(drop)
 }
 
 fn load_images(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {

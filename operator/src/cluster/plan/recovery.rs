@@ -1,6 +1,5 @@
 //! Checks a spec against the volumes that already exist. No I/O.
 
-use barnabas_crds::cluster::STRIMZI_CLUSTER;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
@@ -29,6 +28,9 @@ pub(crate) fn check_id(spec: &Spec, state: &ClusterState) -> Option<Conflict> {
     Some(Conflict::MissingVolume { disk })
 }
 
+/// The labels of Strimzi's PVCs. Users also set the first, for their dashboards.
+const STRIMZI_LABELS: [&str; 2] = ["strimzi.io/cluster", "strimzi.io/pool-name"];
+
 /// Keeps the operator from formatting Strimzi's volumes, or from renaming what exists.
 pub(crate) fn check_layout(spec: &Spec, observed: &Observed) -> Option<Conflict> {
     let is_renamed = |pool: &&Pool| {
@@ -47,7 +49,7 @@ pub(crate) fn check_layout(spec: &Spec, observed: &Observed) -> Option<Conflict>
                 && pool.node_of_claim(name).is_none()
         };
         spec.pools.iter().any(has_other_name)
-            || claim.labels().contains_key(STRIMZI_CLUSTER)
+            || STRIMZI_LABELS.iter().all(|it| claim.labels().contains_key(*it))
                 && (!spec.layout.is_strimzi() || is_unknown)
     };
     let set = spec.pools.iter().find(is_renamed).map(|it| format!("StatefulSet {}", it.full_name));

@@ -34,6 +34,7 @@ pub(crate) async fn store_status(
     let before = cluster.status.clone().unwrap_or_default();
     let generation = cluster.metadata.generation;
     status.observed_generation = generation;
+    status.operator_version = Some(env!("CARGO_PKG_VERSION").to_owned());
     // Keep the last known values while the brokers do not respond.
     status.metadata_version = status.metadata_version.or_else(|| before.metadata_version.clone());
     status.extensions_level = status.extensions_level.or(before.extensions_level);

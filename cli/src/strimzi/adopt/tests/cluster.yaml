@@ -9,6 +9,7 @@ spec:
     - {name: scram, port: 9094, type: internal, tls: false, authentication: {type: scram-sha-512}}
     authorization: {type: simple, superUsers: [CN=admin]}
     jvmOptions: {-Xmx: 4g}
+  entityOperator: {topicOperator: {}, userOperator: {}}
 status:
   clusterId: W4SffVPhQFumCqohLai8Fg
   clusterSecurity: {authentication: {type: strimzi-mtls}}

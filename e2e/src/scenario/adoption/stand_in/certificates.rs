@@ -76,8 +76,10 @@ impl Authorities {
             )?);
         }
         let mut names = format!("subjectAltName=DNS:shop-kafka-bootstrap.{namespace}.svc");
-        for node in resources.nodes() {
-            names += &format!(",DNS:{}.shop-kafka-brokers.{namespace}.svc", node.pod);
+        let pods = resources.nodes().into_iter().map(|it| format!("{}.", it.pod));
+        for prefix in pods.chain([String::new()]) {
+            let host = format!("{prefix}shop-kafka-brokers.{namespace}.svc");
+            names += &format!(",DNS:{host},DNS:{host}.cluster.local");
         }
         let addresses = services.iter().map(|it| text(it, "/status/loadBalancer/ingress/0/ip"));
         names.extend(addresses.filter(|it| !it.is_empty()).map(|it| format!(",IP:{it}")));

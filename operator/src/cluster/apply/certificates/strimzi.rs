@@ -3,12 +3,12 @@
 use barnabas_security::sasl::{self, random_text};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 
 use super::secrets::{SecretData, secret_data};
 use super::{CLIENTS_KEY, NODES_KEY};
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::{CLIENTS_CA, NODES_CA, fence, metadata};
+use crate::cluster::resources::{CLIENTS_CA, NODES_CA, fence, labels, metadata};
 use crate::cluster::spec::Spec;
 use crate::k8s::secret::{SecretWrite, apply_secret};
 use crate::pkcs12::trust_store;
@@ -29,24 +29,24 @@ pub(super) async fn import(
 ) -> kube::Result<Result<Option<SecretData>, Conflict>> {
     let Some(names) = spec.layout.ca_secrets(&spec.name) else { return Ok(Ok(None)) };
     let is_required = spec.adoption.is_some();
-    if !is_required && (stored.is_some() || spec.requested_id.is_none()) {
+    if !is_required && stored.is_some() {
         return Ok(Ok(None));
     }
     let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let mut entries = SecretData::new();
     let keys = [(NODES_CA, NODES_KEY), (CLIENTS_CA, CLIENTS_KEY)];
     for (secret, (certificate_entry, key_entry)) in names.into_iter().zip(keys) {
-        let read = async |name: &str, key: &str| {
-            Ok::<_, kube::Error>(
-                api.get_opt(name).await?.and_then(|it| secret_data(it).remove(key)),
-            )
+        let public = api.get_opt(&format!("{secret}-cert")).await?;
+        let is_foreign = public.as_ref().is_some_and(|it| !is_own(it, spec));
+        let entry = |found: Option<Secret>, key| {
+            found.and_then(|it| secret_data(it).remove(key)).unwrap_or_default()
         };
-        let certificate = read(&format!("{secret}-cert"), CERTIFICATE).await?.unwrap_or_default();
-        let key = read(&secret, KEY).await?.unwrap_or_default();
+        let (certificate, key) =
+            (entry(public, CERTIFICATE), entry(api.get_opt(&secret).await?, KEY));
         let set = match CaSet::import(&certificate, &key) {
-            Ok(set) => set,
-            Err(_) if !is_required => return Ok(Ok(None)),
-            Err(_) => return Ok(Err(Conflict::StrimziCa { secret })),
+            Ok(set) if spec.requested_id.is_some() => set,
+            _ if !is_required && !is_foreign => return Ok(Ok(None)),
+            _ => return Ok(Err(Conflict::StrimziCa { secret })),
         };
         entries.insert(certificate_entry.to_owned(), set.certificates());
         entries.insert(key_entry.to_owned(), set.keys().reveal().to_owned());
@@ -54,15 +54,23 @@ pub(super) async fn import(
     Ok(Ok((stored != Some(&entries)).then_some(entries)))
 }
 
-/// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets.
+fn is_own(secret: &Secret, spec: &Spec) -> bool {
+    secret.labels().get(labels::FENCED) == Some(&spec.name)
+}
+
+/// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets. A Secret becomes
+/// the cluster's only while it has the same CA, because another one belongs to another cluster.
 pub(super) async fn publish(client: &Client, spec: &Spec, sets: [&CaSet; 2]) -> kube::Result<()> {
     let names = spec.layout.ca_secrets(&spec.name).filter(|_| spec.adoption.is_none());
     let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     for (name, set) in names.into_iter().flatten().zip(sets) {
         let (name, bundle) = (format!("{name}-cert"), set.certificates());
-        let found = api.get_opt(&name).await?.map(secret_data);
+        let found = api.get_opt(&name).await?;
+        let is_own = found.as_ref().is_none_or(|it| is_own(it, spec));
+        let found = found.map(secret_data);
         let entry = |key: &str| found.as_ref()?.get(key).cloned();
-        if entry(CERTIFICATE).is_some_and(|it| it.trim() == bundle.trim()) {
+        let is_current = entry(CERTIFICATE).is_some_and(|it| it.trim() == bundle.trim());
+        if is_own == is_current {
             continue;
         }
         let password =

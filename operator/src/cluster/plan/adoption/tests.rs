@@ -163,7 +163,7 @@ fn node_may_stop_only_while_the_others_are_in_sync() {
 #[test]
 fn strimzis_volumes_need_the_layout_and_the_cluster_id() {
     let conflict = |edit: fn(&mut KafkaCluster)| {
-        let claim = json!({"metadata": {"labels": {"strimzi.io/cluster": "events"}}});
+        let claim = json!({"metadata": {"labels": {"strimzi.io/cluster": "events", "strimzi.io/pool-name": "a"}}});
         let mut state = ClusterState::default();
         state
             .observed
