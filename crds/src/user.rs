@@ -20,7 +20,9 @@ mod quotas;
 mod secret_template;
 
 pub use acl::{Acl, AclOperation, AclResource, PatternType, Permission, ResourceKind};
-pub use authentication::{Authentication, AuthenticationType, PasswordSource, Rotation};
+pub use authentication::{
+    Authentication, AuthenticationType, PasswordSource, Rotation, check_password,
+};
 pub use grant::UserGrant;
 pub use quotas::Quotas;
 pub use secret_template::SecretTemplate;

@@ -11,7 +11,10 @@ mod found;
 mod nodes;
 mod owners;
 mod preflight;
+mod unsupported;
 mod wait;
+
+use std::num::NonZeroUsize;
 
 use clap::{ArgGroup, Args, Subcommand};
 use futures::{StreamExt, stream};
@@ -41,7 +44,7 @@ pub(crate) struct Strimzi {
     name: String,
     /// Replace nodes one at a time, until Barnabas runs this many or all of them.
     #[arg(long, group = "step", value_name = "N")]
-    nodes: Option<usize>,
+    nodes: Option<NonZeroUsize>,
     /// Return all nodes to Strimzi, and remove the KafkaCluster.
     #[arg(long, group = "step")]
     back: bool,
@@ -72,6 +75,11 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &Adopt) -> Re
     if *back {
         return Box::pin(nodes::back(scope, &found)).await;
     }
+    if found.cluster.is_none() && found.kafka["status"]["clusterId"].is_null() {
+        return Err(Error::Failed(format!(
+            "Kafka {name} has never been Ready: let Strimzi finish"
+        )));
+    }
     let mut converted = convert::convert(&found);
     converted.blockers.extend(checks::blockers(&found, &converted, jiff::Timestamp::now()));
     converted.blockers.extend(rejections(scope, &found, &converted).await);
@@ -80,7 +88,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &Adopt) -> Re
     }
     match nodes {
         Some(count) => {
-            Box::pin(nodes::forward(scope, &found, &converted.cluster, *count)).await?;
+            Box::pin(nodes::forward(scope, &found, &converted.cluster, count.get())).await?;
             Ok(plan(&Box::pin(Found::read(scope)).await?, Converted::default()))
         }
         None => Box::pin(confirm::run(scope, &found)).await,
@@ -113,7 +121,12 @@ async fn rejections(scope: &Scope, found: &Found, converted: &Converted) -> Vec<
 fn plan(found: &Found, converted: Converted) -> Report {
     let mut table = Table::new(&["pod", "node", "roles", "runs"]);
     for node in found.nodes() {
-        let runs = if found.is_foreign(node.id) { "Strimzi" } else { "Barnabas" };
+        let runs = match (found.is_foreign(node.id), found.listed_pod(&node)) {
+            (true, Some(_)) => "Strimzi",
+            (false, None) => "Barnabas",
+            (true, None) => "neither",
+            (false, Some(_)) => "both",
+        };
         table.push([json!(node.pod), json!(node.id), json!(node.roles), json!(runs)]);
     }
     let mut report = Report::from_table("nodes", table);
@@ -121,8 +134,8 @@ fn plan(found: &Found, converted: Converted) -> Report {
     let blockers = converted.blockers.into_iter().map(|it| format!("blocker: {it}"));
     report.failures = blockers.map(Error::Failed).collect();
     if !report.failures.is_empty() {
-        let text = "nothing was changed. Resolve the blockers in Strimzi's resources, or copy the \
-                    cluster through a link: barnabas import-strimzi --link";
+        let text = "nothing was changed. Resolve the blockers, such as by removing a setting while \
+                    Strimzi is unpaused, or copy the cluster: barnabas import-strimzi --link";
         report.failures.push(Error::Failed(text.to_owned()));
     }
     report

@@ -18,6 +18,10 @@ pub struct Adoption {
     /// that is safe.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<i32>,
+
+    /// Set by `--confirm`. Only then can `adoption` be removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirmed: Option<bool>,
 }
 
 /// Authorization as in Strimzi.
@@ -96,7 +100,8 @@ fn layout_rules() -> [(String, String); 6] {
         // The operator of 0.4.0 starts no new cluster before it has stored its ID in the status.
         (
             format!(
-                "!has(self.status) || has(self.status.operatorVersion) || !{IS_STRIMZI} && \
+                "!has(self.status) || !has(self.status.clusterId) || \
+                 has(self.status.operatorVersion) || !{IS_STRIMZI} && \
                  self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)"
             ),
             "the operator of 0.4 would ignore layout and allowPlaintext: upgrade it first",
@@ -154,9 +159,10 @@ fn adoption_rules() -> [(String, String); 5] {
         ),
         (
             "has(self.spec.adoption) || !has(oldSelf.spec.adoption) || \
-             size(oldSelf.spec.adoption.foreignNodes) == 0"
+             size(oldSelf.spec.adoption.foreignNodes) == 0 && \
+             has(oldSelf.spec.adoption.confirmed) && oldSelf.spec.adoption.confirmed"
                 .to_owned(),
-            "Strimzi still runs nodes: keep adoption, and use barnabas adopt strimzi".to_owned(),
+            "keep adoption until barnabas adopt strimzi --confirm removes it".to_owned(),
         ),
         (
             "!has(self.spec.adoption) || !has(oldSelf.spec.adoption) || \

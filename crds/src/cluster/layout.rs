@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::ZONE;
 use super::listener::{Listener, ListenerType};
 
 /// The label with the name of a Strimzi cluster.
@@ -99,6 +100,20 @@ impl Layout {
     /// The log directory on a volume, if it depends on the node.
     pub fn log_dir(self, node_id: &str) -> Option<String> {
         self.pick(None, Some(format!("kafka-log{node_id}")))
+    }
+
+    /// The label of Kubernetes nodes with their rack, without `spec.rack`. Strimzi sets no rack then,
+    /// so no node has the second one.
+    pub fn rack_label(self) -> &'static str {
+        self.pick(ZONE, "kafka.barnabas.dev/no-rack")
+    }
+
+    /// The types of Kubernetes node addresses that node ports advertise, by preference.
+    pub fn node_address_types(self) -> &'static [&'static str] {
+        self.pick(
+            &["ExternalIP", "InternalIP"][..],
+            &["ExternalDNS", "ExternalIP", "InternalDNS", "InternalIP", "Hostname"],
+        )
     }
 
     /// The user and the group that own the files.

@@ -145,3 +145,24 @@ pub struct PasswordSource {
 fn password() -> String {
     "password".to_owned()
 }
+
+/// Validates a password that a user provides.
+///
+/// # Errors
+///
+/// Fails if clients could not use it. The message never contains the password.
+pub fn check_password(bytes: &[u8]) -> Result<&str, &'static str> {
+    const LENGTH_MAX: usize = 256;
+    let text = std::str::from_utf8(bytes).unwrap_or_default();
+    if bytes.is_empty() {
+        Err("is empty")
+    } else if bytes.len() > LENGTH_MAX {
+        Err("has more than 256 characters")
+    } else if bytes.ends_with(b"\n") {
+        Err("ends with a line break: write it with `printf`, or with `echo -n`")
+    } else if text.is_empty() || text.bytes().any(|byte| !(b' '..=b'~').contains(&byte)) {
+        Err("has characters that clients encode differently: use printable ASCII")
+    } else {
+        Ok(text)
+    }
+}

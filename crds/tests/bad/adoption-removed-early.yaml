@@ -1,4 +1,4 @@
-# rejected: Strimzi still runs nodes
+# rejected: keep adoption until
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}
@@ -7,7 +7,7 @@ spec:
   clusterId: W4SffVPhQFumCqohLai8Fg
   nodePools: [{name: a, storage: {size: 1Gi}}]
   listeners: [{name: plain, port: 9092}]
-  adoption: {foreignNodes: [0]}
+  adoption: {foreignNodes: []}
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster

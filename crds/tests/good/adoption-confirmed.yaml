@@ -16,7 +16,7 @@ spec:
   clusterId: W4SffVPhQFumCqohLai8Fg
   nodePools: [{name: a, storage: {size: 1Gi, volumeId: 0}}]
   listeners: [{name: plain, port: 9092}]
-  adoption: {foreignNodes: []}
+  adoption: {foreignNodes: [], confirmed: true}
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster

@@ -168,7 +168,8 @@ async fn read_surroundings(
     let running = admitted.as_ref().unwrap_or(spec);
     observed.racks = racks(client, &running.topology_key, observed.pods.values()).await?;
     if [spec, running].into_iter().any(|it| addresses::needs_node_addresses(it, observed)) {
-        observed.hosts = hosts(client, observed.pods.values()).await?;
+        observed.hosts =
+            hosts(client, spec.layout.node_address_types(), observed.pods.values()).await?;
     }
     observed.egress = egress::read(client, spec, running).await?;
     observed.rejected_pods =
@@ -234,6 +235,7 @@ async fn racks(
 /// The addresses of the Kubernetes nodes that pods run on.
 async fn hosts(
     client: &Client,
+    types: &[&str],
     pods: impl Iterator<Item = &Pod>,
 ) -> kube::Result<BTreeMap<String, String>> {
     let api: Api<Node> = Api::all(client.clone());
@@ -242,7 +244,7 @@ async fn hosts(
     for name in nodes.collect::<BTreeSet<_>>() {
         match api.get_opt(&name).await {
             Ok(node) => {
-                let address = node.as_ref().and_then(addresses::node_address);
+                let address = node.as_ref().and_then(|it| addresses::node_address(it, types));
                 hosts.extend(address.map(|address| (name, address)));
             }
             // A namespace-scoped operator may not read Nodes. The pod's host IP is the fallback.

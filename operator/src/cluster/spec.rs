@@ -17,7 +17,7 @@ use barnabas_crds::cluster::{
     APPROVE, Adoption, Authorization, AutoExpand, BalancingMode, Console, DefaultUserQuotas,
     Extensions, HttpApi, ImagePullPolicy, Layout, Listener, ListenerAuthentication, ListenerType,
     Maintenance, NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, RestorePhase, Role,
-    Rollout, SelfHealing, ServiceMetadata, ZONE,
+    Rollout, SelfHealing, ServiceMetadata,
 };
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -522,7 +522,11 @@ fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
         listeners: spec.listeners.iter().map(normalize).collect(),
         http_apis: spec.http_apis(),
         bucket: bucket::BucketSettings::of(spec),
-        topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
+        topology_key: spec
+            .rack
+            .as_ref()
+            .map_or(spec.effective_layout().rack_label(), |rack| &rack.topology_key)
+            .to_owned(),
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
         runs_links: runs_links(raw),
         authorization: spec.effective_authorization(),

@@ -11,8 +11,6 @@ pub(super) type Random = [[u8; 32]; 2];
 
 /// The number of possible iteration counts. A wider range would slow down client authentication.
 const MARKS: u64 = 1024;
-/// Maximum length of a user-provided password.
-const LENGTH_MAX: usize = 256;
 
 /// A password with a nonce that is stored only in the user's Secret.
 #[derive(Clone, Debug)]
@@ -76,23 +74,8 @@ pub(super) fn is_marked(iterations: i32) -> bool {
 }
 
 /// Validates a user-provided password.
-///
-/// # Errors
-///
-/// Fails if clients could not use it. The message never contains the password.
 pub(super) fn chosen(bytes: &[u8]) -> Result<Secret, &'static str> {
-    let text = std::str::from_utf8(bytes).unwrap_or_default();
-    if bytes.is_empty() {
-        Err("is empty")
-    } else if bytes.len() > LENGTH_MAX {
-        Err("has more than 256 characters")
-    } else if bytes.ends_with(b"\n") {
-        Err("ends with a line break: write it with `printf`, or with `echo -n`")
-    } else if text.is_empty() || text.bytes().any(|byte| !(b' '..=b'~').contains(&byte)) {
-        Err("has characters that clients encode differently: use printable ASCII")
-    } else {
-        Ok(Secret::new(text))
-    }
+    barnabas_crds::user::check_password(bytes).map(Secret::new)
 }
 
 #[cfg(test)]

@@ -78,6 +78,9 @@ spec:
               adoption:
                 description: The progress of `barnabas adopt strimzi`. While it is set, the operator manages no topics, users or Services, and changes nothing that Apache Kafka could not read.
                 properties:
+                  confirmed:
+                    description: Set by `--confirm`. Only then can `adoption` be removed.
+                    type: boolean
                   foreignNodes:
                     default: []
                     description: The nodes that Strimzi runs. The operator neither starts nor stops them, nor the nodes of the same pool with lower IDs.
@@ -3220,7 +3223,7 @@ spec:
         - message: 'caSecretName and its deprecated alias authority differ: remove authority'
           rule: '!has(self.spec.caSecretName) || !has(self.spec.authority) || self.spec.caSecretName == self.spec.authority'
         - message: 'the operator of 0.4 would ignore layout and allowPlaintext: upgrade it first'
-          rule: '!has(self.status) || has(self.status.operatorVersion) || !(has(self.spec.layout) && self.spec.layout == ''Strimzi'') && self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)'
+          rule: '!has(self.status) || !has(self.status.clusterId) || has(self.status.operatorVersion) || !(has(self.spec.layout) && self.spec.layout == ''Strimzi'') && self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)'
         - message: 'layout cannot change, because it names the volumes and addresses: restore it'
           rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') == (has(oldSelf.spec.layout) && oldSelf.spec.layout == 'Strimzi') || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'LayoutMismatch'))
         - message: 'storage.volumeId cannot change, because it names the PVCs: restore it'
@@ -3237,8 +3240,8 @@ spec:
           rule: '!has(self.spec.adoption) || !has(self.spec.authority) && !has(self.spec.caSecretName) && !has(self.spec.console) && !has(self.spec.defaultUserQuotas) && !has(self.spec.extensions) && !has(self.spec.formatVersion) && !(has(self.spec.hibernate) && self.spec.hibernate) && !has(self.spec.metadataVersion) && !has(self.spec.restProxy) && !has(self.spec.restoreFrom) && !has(self.spec.schemaRegistry) && !has(self.spec.tieredStorage)'
         - message: adoption cannot be added to an existing cluster
           rule: '!has(self.spec.adoption) || has(oldSelf.spec.adoption) || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == ''LayoutMismatch''))'
-        - message: 'Strimzi still runs nodes: keep adoption, and use barnabas adopt strimzi'
-          rule: has(self.spec.adoption) || !has(oldSelf.spec.adoption) || size(oldSelf.spec.adoption.foreignNodes) == 0
+        - message: keep adoption until barnabas adopt strimzi --confirm removes it
+          rule: has(self.spec.adoption) || !has(oldSelf.spec.adoption) || size(oldSelf.spec.adoption.foreignNodes) == 0 && has(oldSelf.spec.adoption.confirmed) && oldSelf.spec.adoption.confirmed
         - message: 'the nodes, listeners and authorization must stay those of Strimzi: confirm the adoption first, or go back'
           rule: '!has(self.spec.adoption) || !has(oldSelf.spec.adoption) || size(self.spec.listeners) == size(oldSelf.spec.listeners) && self.spec.listeners.all(n, oldSelf.spec.listeners.exists(o, o.port == n.port)) && size(self.spec.nodePools) == size(oldSelf.spec.nodePools) && self.spec.nodePools.all(n, oldSelf.spec.nodePools.exists(o, o.name == n.name && o.replicas == n.replicas && o.firstNodeId == n.firstNodeId)) && (has(self.spec.authorization) ? has(oldSelf.spec.authorization) && self.spec.authorization == oldSelf.spec.authorization : !has(oldSelf.spec.authorization))'
         - message: 'tieredStorage cannot be removed and its url cannot change, because the bucket may hold the only copy of records: to move, restore into a new cluster'

@@ -29,12 +29,20 @@ pub(super) async fn run(scope: &Scope, found: &Found) -> Result<Report> {
             return Err(Error::Usage(text));
         }
         nodes::await_in_sync(scope).await?;
-        let mark = |_: &Value| json!({"metadata": {"annotations": {CONFIRMED: "true"}}});
+        let mark = |_: &Value| {
+            json!({
+                "metadata": {"annotations": {CONFIRMED: "true"}},
+                "spec": {"adoption": {"confirmed": true}},
+            })
+        };
         namespace.edit(KAFKA_CLUSTER, name, mark).await?;
     }
     // Afterwards, a missing KafkaUser is one that was deleted on purpose.
     if found.cluster.as_ref().is_some_and(|it| !it["spec"]["adoption"].is_null()) {
         Box::pin(hand_over(scope)).await?;
+    } else {
+        // Strimzi may have been unpaused since.
+        owners::edit_all(scope, found, owners::release).await?;
     }
     wait::cluster(scope, None).await?;
     // The operator's policy now admits the clients.
@@ -42,6 +50,9 @@ pub(super) async fn run(scope: &Scope, found: &Found) -> Result<Report> {
         namespace.delete(POLICY, name_of(policy)).await?;
     }
     let mut report = Box::pin(manifests(scope)).await?;
+    if !report.failures.is_empty() {
+        return Ok(report);
+    }
     report.warnings.push(
         "commit these manifests, and delete Strimzi's Kafka, KafkaNodePools, KafkaTopics and \
          KafkaUsers. Keep the Kafka paused until then"

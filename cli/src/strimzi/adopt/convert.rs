@@ -2,12 +2,14 @@
 //!
 //! Whatever the importer would drop or change is a blocker, unless it is known to be harmless.
 
+use barnabas_crds::user::check_password;
 use serde_json::{Value, json};
 
 use super::super::object::{Mode, Notes, Object, dotted_path, put, resource};
 use super::super::{cluster, topic, user};
 use super::found::{Found, PAUSE, annotation, name_of, named, node_ids};
-use crate::kubernetes::{ApiKind, KAFKA_TOPIC, KAFKA_USER, condition, items};
+use super::unsupported;
+use crate::kubernetes::{ApiKind, KAFKA_TOPIC, KAFKA_USER, condition, items, secret_text};
 
 /// Settings of the nodes that no client depends on, below `spec.kafka` and a pool's `spec`.
 const OF_NODES: [&str; 19] = [
@@ -79,8 +81,24 @@ pub(super) fn convert(found: &Found) -> Converted {
     // Strimzi is paused or gone by then, so that its resources say nothing about the nodes.
     let is_new = found.cluster.is_none();
     let cluster = if is_new { convert_cluster(found, &mut findings) } else { Value::Null };
+    if let Some(adopted) = found.cluster.as_ref().filter(|_| found.has_kafka())
+        && authorization(&mut read(&found.kafka)) != adopted["spec"]["authorization"]
+    {
+        let text = "its authorization has changed, which has no effect: revert the edit, and make \
+                    it in the KafkaCluster after --confirm";
+        findings.blockers.add("Kafka", &found.name, text);
+    }
+    let voters =
+        found.nodes().iter().filter(|it| it.roles.iter().any(|it| it == "controller")).count();
+    if voters < 3 {
+        let text = "is unavailable while a controller is replaced, because it has fewer than three";
+        findings.notes.add("Kafka", &found.name, text);
+    }
     let mut converted = Converted { cluster, ..members(found, findings) };
     converted.notes.extend([
+        "Barnabas's pods keep the labels strimzi.io/cluster, kind and name, but not Strimzi's \
+         others or those of its resources: check your NetworkPolicies, Services and PodMonitors"
+            .to_owned(),
         "until --confirm, Strimzi manages topics and users: deleting its KafkaTopic or KafkaUser \
          deletes the topic or user"
             .to_owned(),
@@ -97,7 +115,7 @@ fn members(found: &Found, mut findings: Findings) -> Converted {
     let mut convert = |raw: &Value, spec: &dyn Fn(&mut Object) -> Result<Value, Skip>| {
         let mut object = read(raw);
         let (kind, name) = (object.kind.clone(), object.name.clone());
-        match spec(&mut object).and_then(|spec| check_state(raw).map(|()| spec)) {
+        match spec(&mut object).and_then(|spec| check_state(found, raw).map(|()| spec)) {
             Ok(spec) => {
                 object.finish(&mut findings.blockers);
                 return Some(resource(&kind, &name, &spec));
@@ -132,13 +150,22 @@ fn read(raw: &Value) -> Object {
 }
 
 /// Barnabas would apply a spec that Strimzi has not applied.
-fn check_state(raw: &Value) -> Result<(), Skip> {
+fn check_state(found: &Found, raw: &Value) -> Result<(), Skip> {
     if !raw["metadata"]["deletionTimestamp"].is_null() || annotation(raw, PAUSE) == Some("true") {
         return Err(Skip::Unmanaged("left out: it is paused or being deleted"));
     }
-    let is_ready = condition(raw, "Ready").is_some_and(|it| it["status"] == "True")
-        && raw["status"]["observedGeneration"] == raw["metadata"]["generation"];
-    if is_ready { Ok(()) } else { Err(Skip::Blocker("is not Ready in Strimzi: correct it".into())) }
+    // The confirmation checks this first. Stopping the Entity Operator can then fail a resource.
+    let was_ready =
+        found.is_confirmed() || condition(raw, "Ready").is_some_and(|it| it["status"] == "True");
+    let is_ready =
+        was_ready && raw["status"]["observedGeneration"] == raw["metadata"]["generation"];
+    match condition(raw, "Warning") {
+        _ if !is_ready => Err(Skip::Blocker("is not Ready in Strimzi: correct it".into())),
+        Some(it) if raw["kind"] == "KafkaTopic" => {
+            Err(Skip::Blocker(format!("has settings that Strimzi ignores: {}", it["message"])))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn user_spec(found: &Found, user: &mut Object) -> Result<Value, Skip> {
@@ -151,8 +178,12 @@ fn user_spec(found: &Found, user: &mut Object) -> Result<Value, Skip> {
             "left out: no listener accepts its credentials. Its ACLs and quotas stay in Kafka",
         ));
     }
-    for lifetime in ["validityDays", "renewalDays"] {
-        user.take(&format!("/spec/authentication/{lifetime}"));
+    // Strimzi copies a provided password to the user's Secret.
+    let secret = named(&found.secrets, &user.name).filter(|it| !it["data"]["password"].is_null());
+    if let Some(secret) = secret {
+        let password = secret_text(secret, "password").unwrap_or_else(|| '\u{fffd}'.into());
+        check_password(password.as_bytes())
+            .map_err(|why| Skip::Blocker(format!("its password {why}")))?;
     }
     user::spec(user, false, None).map_err(Skip::Blocker)
 }
@@ -161,15 +192,7 @@ fn convert_cluster(found: &Found, findings: &mut Findings) -> Value {
     let mut kafka = read(&found.kafka);
     let mut pools: Vec<Object> = found.pools.iter().map(read).collect();
     let mut block = |why: &str| findings.blockers.add("Kafka", &found.name, why);
-    for (operator, managed) in [("topicOperator", &found.topics), ("userOperator", &found.users)] {
-        if !managed.is_empty() && found.kafka["spec"]["entityOperator"][operator].is_null() {
-            block(&format!(
-                "has no entityOperator.{operator}, and --confirm cannot stop a standalone one: \
-                 replace it"
-            ));
-        }
-    }
-    unsupported(&found.kafka["spec"]).iter().for_each(|why| block(why));
+    unsupported::settings(found).iter().for_each(|why| block(why));
     let authorization = authorization(&mut kafka);
     drop_harmless(&mut kafka, &mut pools, &mut findings.notes);
     let mut spec = match cluster::spec(&mut kafka, &mut pools, false) {
@@ -196,32 +219,6 @@ fn convert_cluster(found: &Found, findings: &mut Findings) -> Value {
         object.finish(&mut findings.blockers);
     }
     resource("KafkaCluster", &found.name, &spec)
-}
-
-/// The settings that the importer converts to something else without a note, or that are dropped
-/// with harmless ones.
-fn unsupported(spec: &Value) -> Vec<String> {
-    let mut found = Vec::new();
-    for listener in items(&spec["kafka"]["listeners"]) {
-        let (name, kind) = (&listener["name"], listener["type"].as_str().unwrap_or_default());
-        let has_port = listener["configuration"].to_string().contains("\"advertisedPort");
-        let why = match kind {
-            "loadbalancer" if has_port => "advertises other ports than its load balancers have",
-            "nodeport" if listener["port"].as_i64() >= Some(30_000) => "has a port above 29999",
-            "internal" | "nodeport" | "loadbalancer" => continue,
-            _ => "is not of type internal, nodeport or loadbalancer",
-        };
-        found.push(format!("listener {name} {why}"));
-    }
-    for (path, why) in [
-        ("/entityOperator/topicOperator/watchedNamespace", "topics must be in this namespace"),
-        ("/entityOperator/userOperator/watchedNamespace", "users must be in this namespace"),
-        ("/entityOperator/userOperator/secretPrefix", "Secrets must have their users' names"),
-        ("/kafka/tieredStorage", "Barnabas cannot read the records in remote storage"),
-    ] {
-        found.extend(spec.pointer(path).map(|_| format!("spec{}: {why}", path.replace('/', "."))));
-    }
-    found
 }
 
 /// Another type than `simple` stays in the resource, and is reported.

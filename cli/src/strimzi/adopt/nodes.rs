@@ -37,6 +37,9 @@ pub(super) async fn forward(
         fence(scope).await?;
         scope.namespace.create(KAFKA_CLUSTER, cluster).await?;
     }
+    for node in nodes.iter().filter(|it| !found.is_foreign(it.id)) {
+        reclaim(scope, found, node).await?;
+    }
     for (position, node) in nodes.iter().enumerate().filter(|(_, it)| found.is_foreign(it.id)) {
         // An interrupted run has stopped this node.
         let is_stopped = found.listed_pod(node).is_none();
@@ -56,6 +59,18 @@ pub(super) async fn forward(
         }
     }
     await_in_sync(scope).await
+}
+
+/// Undoes what Strimzi does to a replaced node while it is unpaused.
+async fn reclaim(scope: &Scope, found: &Found, node: &Node) -> Result<()> {
+    owners::select_pod(scope, found, &node.pod, true).await?;
+    if found.listed_pod(node).is_some() {
+        print_note(&format!("replacing {} again, because Strimzi was unpaused", node.pod));
+        await_may_stop(scope, node).await?;
+        edit_pods(scope, node, None).await?;
+        wait::pod_gone(scope, &node.pod, POD_SET.name).await?;
+    }
+    Ok(())
 }
 
 /// Creates the nodes' ServiceAccount as the operator would. If the operator of 0.4.0 still runs, it

@@ -15,6 +15,9 @@ pub(super) const SAVED_POD: &str = "kafka.barnabas.dev/strimzi-pod";
 pub(super) const INSTANCE: &str = "app.kubernetes.io/instance";
 /// The label of a cluster's objects that the operator of 0.4.0 must not recognize.
 pub(super) const FENCED: &str = "kafka.barnabas.dev/cluster-since-0.5";
+/// Strimzi also copies other labels by which Argo CD may track its resources.
+const SYNC: &str = "argocd.argoproj.io/sync-options";
+const COMPARE: &str = "argocd.argoproj.io/compare-options";
 const POOL_NAME: &str = "strimzi.io/pool-name";
 /// The labels with the name of Strimzi's pods and of Barnabas's.
 const POD_NAMES: [&str; 2] = ["strimzi.io/pod-name", "statefulset.kubernetes.io/pod-name"];
@@ -50,11 +53,16 @@ pub(super) fn release(object: &Value) -> Value {
     let undo = json!({"metadata": {
         "ownerReferences": metadata["ownerReferences"],
         "labels": {INSTANCE: metadata["labels"][INSTANCE]},
+        "annotations": {SYNC: metadata["annotations"][SYNC], COMPARE: metadata["annotations"][COMPARE]},
     }});
     json!({"metadata": {
         "ownerReferences": null,
         "labels": {INSTANCE: null},
-        "annotations": {RELEASED: undo.to_string()},
+        "annotations": {
+            RELEASED: annotation(object, RELEASED).map_or_else(|| undo.to_string(), str::to_owned),
+            SYNC: "Prune=false,Delete=false",
+            COMPARE: "IgnoreExtraneous",
+        },
     }})
 }
 
@@ -97,6 +105,8 @@ pub(super) fn restore(found: &Found, object: &Value) -> Value {
     } else {
         patch["metadata"]["ownerReferences"] = json!(owners);
     }
-    patch["metadata"]["annotations"] = json!({RELEASED: null, SAVED_POD: null});
+    for name in [RELEASED, SAVED_POD] {
+        patch["metadata"]["annotations"][name] = Value::Null;
+    }
     patch
 }

@@ -1,7 +1,7 @@
 use serde_json::{Value, json};
 
-use super::convert::convert;
-use super::found::{Found, PAUSE};
+use super::convert::{convert, convert_members};
+use super::found::{CONFIRMED, Found, PAUSE};
 use super::wait::{Poll, progress};
 use super::{checks, owners};
 use crate::strimzi::documents;
@@ -65,6 +65,8 @@ fn replaces_brokers_first() {
 
 #[test]
 fn unsupported_settings_are_blockers() {
+    let selector = json!({"matchLabels": {"strimzi.io/pool-name": "brokers"}});
+    let spread = json!({"whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector});
     for (field, value, expected) in [
         ("authorization", json!({"type": "custom", "authorizerClass": "Opa"}), "authorization"),
         ("quotas", json!({"type": "strimzi"}), "quotas"),
@@ -72,6 +74,8 @@ fn unsupported_settings_are_blockers() {
         ("config", json!({"allow.everyone.if.no.acl.found": true}), "allow.everyone"),
         ("listeners", json!([{"name": "a", "port": 9092, "type": "route"}]), "is not of type"),
         ("listeners", json!([{"name": "a", "port": 9092, "type": "nodeport"}]), "listeners[0]"),
+        ("listeners", json!([{"type": "nodeport", "networkPolicyPeers": [{}]}]), "Local"),
+        ("template", json!({"pod": {"topologySpreadConstraints": [spread]}}), "one kind of pod"),
     ] {
         let found = blockers(|it| it.kafka["spec"]["kafka"][field] = value);
         assert!(found.contains(expected), "{field}: {found}");
@@ -111,12 +115,51 @@ fn unsafe_states_are_blockers() {
 }
 
 #[test]
+fn what_the_confirmation_would_change_is_a_blocker() {
+    let found = blockers(|it| {
+        let ignored = json!({"type": "Warning", "status": "True", "message": "retention.ms"});
+        it.topics[0]["status"]["conditions"].as_array_mut().unwrap().push(ignored);
+        // "a" and a line break.
+        it.secrets.push(json!({"metadata": {"name": "admin"}, "data": {"password": "YQo="}}));
+        it.pools[0]["spec"]["roles"] = json!(["controller", "broker"]);
+        let listener = &mut it.kafka["spec"]["kafka"]["listeners"][0];
+        listener["configuration"] = json!({"advertisedHostTemplate": "{nodePodName}"});
+        let env = json!([{"name": "STRIMZI_IGNORED_USERS_PATTERN"}]);
+        it.kafka["spec"]["entityOperator"]["template"]["userOperatorContainer"]["env"] = env;
+    });
+    for expected in ["Strimzi ignores", "line break", "several pools", "STRIMZI_IGNORED"] {
+        assert!(found.contains(expected), "{expected}: {found}");
+    }
+}
+
+#[test]
 fn deleted_resources_do_not_block_the_way_forward() {
     let found = blockers(|it| {
         it.cluster = Some(convert(it).cluster);
         (it.kafka, it.pools) = (Value::Null, Vec::new());
     });
     assert_eq!(found, "");
+}
+
+#[test]
+fn authorization_edits_after_the_start_are_a_blocker() {
+    let found = blockers(|it| {
+        it.cluster = Some(convert(it).cluster);
+        it.kafka["spec"]["kafka"]["authorization"]["superUsers"] = Value::Null;
+    });
+    assert!(found.contains("its authorization has changed"), "{found}");
+}
+
+#[test]
+fn confirmation_takes_users_that_the_stopping_operator_failed() {
+    let mut found = found();
+    let annotations = json!({CONFIRMED: "true"});
+    let mut cluster = convert(&found).cluster;
+    cluster["metadata"]["annotations"] = annotations;
+    found.cluster = Some(cluster);
+    found.users[0]["status"]["conditions"] = json!([{"type": "NotReady", "status": "True"}]);
+    let converted = convert_members(&found);
+    assert_eq!((converted.users.len(), converted.blockers), (1, Vec::new()));
 }
 
 #[test]

@@ -30,7 +30,8 @@ pub(super) async fn until<T>(look: impl AsyncFn() -> Result<Poll<T>>) -> Result<
             Poll::Stalled(message) if progressed_at.elapsed() > STALL_MAX => {
                 return Err(Error::Failed(message));
             }
-            Poll::Stalled(message) => message,
+            // The operator may not have seen the latest change yet.
+            Poll::Stalled(_) => shown.clone(),
             Poll::Pending(message) => {
                 progressed_at = Instant::now();
                 message

@@ -38,8 +38,10 @@ impl Credentials {
             }
         }
         let files = UserFiles::write(&secret, dir.path())?;
-        fs::write(files.path("sasl.mechanisms"), "SCRAM-SHA-512")?;
-        fs::write(files.path("sasl.username"), name)?;
+        if files.path("password").exists() {
+            fs::write(files.path("sasl.mechanisms"), "SCRAM-SHA-512")?;
+            fs::write(files.path("sasl.username"), name)?;
+        }
         Ok(Self { files, _dir: dir })
     }
 
@@ -110,7 +112,7 @@ pub(super) fn exchange_through_load_balancers(fixture: &Fixture<'_>, sent: &str)
     let service = fixture.get(&format!("service/{CLUSTER}-kafka-external-bootstrap"))?;
     let address = text(&service, "/status/loadBalancer/ingress/0/ip");
     let clerk = Credentials::read(fixture, "clerk")?;
-    let config = clerk.config(&format!("{address}:9094"), "SASL_SSL")?;
+    let config = clerk.config(&format!("{address}:9094"), "SSL")?;
     let kcat = |mode: &str| {
         let mut kcat = fixture.local_cluster.command_in_namespace("kcat");
         kcat.arg("-F").arg(&config).args([mode, "-m", "60", "-t", "orders", "-p", "0"]);

@@ -8,7 +8,7 @@ spec:
     version: 4.3.1
     listeners:
       - {name: plain, port: 9092, type: internal, tls: false}
-      - {name: external, port: 9094, type: loadbalancer, tls: true, authentication: {type: scram-sha-512}}
+      - {name: external, port: 9094, type: loadbalancer, tls: true, authentication: {type: tls}}
     config:
       offsets.topic.replication.factor: 2
       transaction.state.log.min.isr: 1
@@ -50,4 +50,4 @@ metadata:
   name: clerk
   labels: {strimzi.io/cluster: shop}
 spec:
-  authentication: {type: scram-sha-512}
+  authentication: {type: tls}

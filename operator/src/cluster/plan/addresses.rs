@@ -153,13 +153,12 @@ fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
     observed.hosts.get(node).cloned().or_else(pod_host_ip)
 }
 
-/// Returns a Kubernetes node's external IP, or else its internal IP.
+/// Returns a Kubernetes node's address of the first of these `types` that it has.
 #[must_use]
-pub(crate) fn node_address(node: &Host) -> Option<String> {
+pub(crate) fn node_address(node: &Host, types: &[&str]) -> Option<String> {
     let addresses = node.status.as_ref()?.addresses.as_ref()?;
     let of_type = |type_: &str| addresses.iter().find(|address| address.type_ == type_);
-    let found = of_type("ExternalIP").or_else(|| of_type("InternalIP"))?;
-    Some(found.address.clone())
+    Some(types.iter().find_map(|it| of_type(it))?.address.clone())
 }
 
 /// Whether addresses of Kubernetes nodes are needed.
@@ -305,7 +304,14 @@ pub(crate) fn hosts(spec: &Spec, observed: &Observed) -> BTreeSet<String> {
     for pool in &mut running.pools {
         super::scale::keep(pool, observed);
     }
-    endpoints::all(&running).filter_map(name).chain(earlier_hosts(&running, observed)).collect()
+    let mut all: BTreeSet<String> = endpoints::all(&running).filter_map(name).collect();
+    all.extend(earlier_hosts(&running, observed));
+    // Strimzi's certificates name a load balancer even if it has another host name.
+    for endpoint in endpoints::all(&running).filter(|_| spec.layout.is_strimzi()) {
+        let found = service(spec, endpoint, observed);
+        all.extend(found.iter().flat_map(load_balancer_hosts).map(str::to_owned));
+    }
+    all
 }
 
 /// Whether the endpoint needs a load balancer that has no address yet.

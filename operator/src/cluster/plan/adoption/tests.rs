@@ -39,7 +39,8 @@ fn mixed(foreign: &[i32], next: Option<i32>) -> (DesiredState, ClusterState) {
     let admitted = Admitted::unchecked(&spec(|raw| {
         adopted(raw);
         raw.spec.listeners.pop();
-        raw.spec.adoption = Some(Adoption { foreign_nodes: foreign.to_vec(), next });
+        raw.spec.adoption =
+            Some(Adoption { foreign_nodes: foreign.to_vec(), next, confirmed: None });
     }));
     let live = Some(KafkaState { has_static_quorum: true, ..healthy() });
     let mut state = ClusterState { live, ..ClusterState::default() };
@@ -180,4 +181,17 @@ fn strimzis_volumes_need_the_layout_and_the_cluster_id() {
     assert!(conflict(|raw| raw.spec.layout = Some(Layout::Barnabas)));
     assert!(conflict(|raw| raw.spec.cluster_id = None));
     assert!(conflict(|raw| raw.spec.node_pools[0].storage.volume_id = Some(0)));
+}
+
+#[test]
+fn confirmed_cluster_releases_pvcs_that_strimzi_took_back() {
+    let owner = json!({"apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaNodePool", "name": "dual", "uid": "1"});
+    let claim = json!({"metadata": {"name": "data-0-events-dual-0", "ownerReferences": [owner]}});
+    let mut state = ClusterState::default();
+    state
+        .observed
+        .claims
+        .insert("data-0-events-dual-0".into(), serde_json::from_value(claim).unwrap());
+    let steps = format!("{:?}", claims::steps(&spec(adopted), &state.observed));
+    assert!(steps.contains(r#""ownerReferences": Array []"#), "{steps}");
 }
