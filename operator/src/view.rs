@@ -120,7 +120,7 @@ impl ClusterView {
         self.served.admitted.listeners.iter().chain(&self.resource.spec.listeners).any(matches)
     }
 
-    /// The name of a listener that gives anonymous clients full access, even if only some brokers have it.
+    /// A listener that gives anonymous clients full access, even if only some brokers have it.
     pub(crate) fn open_listener(&self) -> Option<&str> {
         let AdmittedSettings { listeners, trusts_anonymous, .. } = &self.served.admitted;
         let open = listeners.iter().find(|it| it.authentication.is_none());

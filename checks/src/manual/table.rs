@@ -44,6 +44,7 @@ pub type Row = (&'static str, Coverage);
 type Section = &'static [(&'static str, &'static [Row])];
 
 const COMPILES: Coverage = Skipped("it compiles for minutes: the trial of `make release` does it");
+const ADOPTION: Coverage = Skipped("the scenario `adoption` runs the same command");
 const TWO_CLUSTERS: Coverage = Skipped("it needs a second cluster: see the shard `links`");
 const MOCKED: Coverage = Skipped("it needs minikube: xtask/tests/laptop.rs runs it against a mock");
 
@@ -201,6 +202,17 @@ const OPERATIONS: Section = &[
                 "connect-mirror-maker.sh",
                 Skipped("the case `mirror` of the stage `frameworks` runs the same program"),
             ),
+        ],
+    ),
+    (
+        "docs/data/adopt-strimzi.md",
+        &[
+            ("adopt strimzi", ADOPTION),
+            ("pause-reconciliation", ADOPTION),
+            ("--nodes 1", ADOPTION),
+            ("--back", ADOPTION),
+            ("--nodes 3", ADOPTION),
+            ("--confirm", ADOPTION),
         ],
     ),
     (

@@ -230,7 +230,7 @@ mod tests {
             (Mode::CopyWithPlaintext, "scram-sha-512", true),
             (Mode::CopyWithPlaintext, "custom", false),
         ] {
-            let listener = json!({"name": "a", "type": "nodeport", "tls": false, "authentication": {"type": kind}});
+            let listener = json!({"type": "nodeport", "authentication": {"type": kind}});
             let kafka = json!({"kind": "Kafka", "spec": {"kafka": {"listeners": [listener]}}});
             let converted = listeners(&mut Object::read_as(kafka, mode), &mut [], true).remove(0);
             assert_eq!(converted["allowPlaintext"] == true, is_kept, "{converted}");

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Adoption {
-    /// The nodes that Strimzi runs. The operator neither starts nor stops them, nor the nodes of the
-    /// same pool with lower IDs.
+    /// The nodes that Strimzi runs. The operator neither starts nor stops them, nor the nodes of
+    /// the same pool with lower IDs.
     #[serde(default)]
     #[schemars(length(max = 1000))]
     pub foreign_nodes: Vec<i32>,

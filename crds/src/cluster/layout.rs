@@ -102,8 +102,8 @@ impl Layout {
         self.pick(None, Some(format!("kafka-log{node_id}")))
     }
 
-    /// The label of Kubernetes nodes with their rack, without `spec.rack`. Strimzi sets no rack then,
-    /// so no node has the second one.
+    /// The label of Kubernetes nodes with their rack, without `spec.rack`. Strimzi sets no rack
+    /// then, so no node has the second one.
     pub fn rack_label(self) -> &'static str {
         self.pick(ZONE, "kafka.barnabas.dev/no-rack")
     }

@@ -28,7 +28,8 @@ reasons! {
             "Follow the message.";
         LayoutMismatch:
             "`spec.layout` or `storage.volumeId` does not match the existing StatefulSets or PVCs.",
-            "Restore the fields. For Strimzi's volumes, [adopt the cluster](../data/adopt-strimzi.md).";
+            "Restore the fields. For Strimzi's volumes, \
+             [adopt the cluster](../data/adopt-strimzi.md).";
         VolumeMissing:
             "`spec.clusterId` is set, but a node has no PVC.",
             "[Create the PVC](../operations/storage.md#recover-a-cluster-from-its-volumes), or \

@@ -9,6 +9,7 @@ use k8s_openapi::api::core::v1::Secret;
 use super::keystores;
 use super::secret::{CA_BUNDLE, CERTIFICATE, NONCE, PASSWORD, PROTOCOL, text};
 use super::step::UserStep;
+use super::validate::common_name;
 use crate::pki::CaSet;
 use crate::reason::Reason;
 
@@ -24,12 +25,6 @@ pub(super) fn check_name(user: &KafkaUser, layout: Layout) -> Option<UserStep> {
          userName: {bare}"
     );
     Some(UserStep::stall(Reason::InvalidSubject, message))
-}
-
-/// Returns `app` for `CN=app`.
-pub(super) fn common_name(user: &str) -> Option<&str> {
-    let is_simple = |it: char| it.is_ascii_alphanumeric() || "._-".contains(it);
-    user.strip_prefix("CN=").filter(|name| name.chars().all(is_simple))
 }
 
 /// Completes a Secret that Strimzi wrote, so that its credentials are reused. Returns whether it

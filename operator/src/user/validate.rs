@@ -196,8 +196,14 @@ fn invalid_subject(resource: &KafkaUser) -> Option<UserStep> {
     let name = resource.user_name();
     // That form depends on the cluster.
     subject::problem(&name)
-        .filter(|_| super::strimzi::common_name(&name).is_none())
+        .filter(|_| common_name(&name).is_none())
         .map(|message| UserStep::stall(Reason::InvalidSubject, message))
+}
+
+/// Returns `app` for `CN=app`.
+pub(super) fn common_name(user: &str) -> Option<&str> {
+    let is_simple = |it: char| it.is_ascii_alphanumeric() || "._-".contains(it);
+    user.strip_prefix("CN=").filter(|name| name.chars().all(is_simple))
 }
 
 /// A warning about the first `Deny` ACL that matches no request, so that the user may do more than

@@ -53,7 +53,7 @@ pub(super) fn release(object: &Value) -> Value {
     let undo = json!({"metadata": {
         "ownerReferences": metadata["ownerReferences"],
         "labels": {INSTANCE: metadata["labels"][INSTANCE]},
-        "annotations": {SYNC: metadata["annotations"][SYNC], COMPARE: metadata["annotations"][COMPARE]},
+        "annotations": {SYNC: annotation(object, SYNC), COMPARE: annotation(object, COMPARE)},
     }});
     json!({"metadata": {
         "ownerReferences": null,

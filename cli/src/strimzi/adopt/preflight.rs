@@ -85,7 +85,10 @@ pub(super) fn pod(set: &Value, running: &Value, node: &Node) -> Value {
     }
     let metadata = json!({
         "name": format!("{}-preflight", node.pod),
-        "labels": {"apps.kubernetes.io/pod-index": node.id.to_string(), "sidecar.istio.io/inject": "false"},
+        "labels": {
+            "apps.kubernetes.io/pod-index": node.id.to_string(),
+            "sidecar.istio.io/inject": "false",
+        },
         "annotations": template["metadata"]["annotations"],
         "ownerReferences": owners,
     });

@@ -213,7 +213,9 @@ fn create(fixture: &Fixture<'_>, objects: &[Value]) -> Result<()> {
 
 /// The labels that select all nodes.
 fn selector() -> Value {
-    json!({"strimzi.io/cluster": "shop", "strimzi.io/kind": "Kafka", "strimzi.io/name": "shop-kafka"})
+    json!({
+        "strimzi.io/cluster": "shop", "strimzi.io/kind": "Kafka", "strimzi.io/name": "shop-kafka",
+    })
 }
 
 /// An object of the nodes, which belongs to the Kafka or to a pool. `kind` starts with its version.

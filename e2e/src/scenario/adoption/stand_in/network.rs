@@ -32,7 +32,8 @@ pub(super) fn objects(resources: &Resources) -> Vec<Value> {
     let bootstrap = json!({"selector": brokers, "ports": ports});
     ports.extend([port("tcp-ctrlplane", &json!(9090)), port("tcp-kafkaagent", &json!(8443))]);
     let headless = json!({
-        "clusterIP": "None", "publishNotReadyAddresses": true, "selector": selector(), "ports": ports,
+        "clusterIP": "None", "publishNotReadyAddresses": true,
+        "selector": selector(), "ports": ports,
     });
     let nodes = json!({"matchLabels": selector()});
     let public = Vec::from_iter(resources.listeners().map(|it| json!({"port": it["port"]})));
@@ -48,7 +49,8 @@ pub(super) fn objects(resources: &Resources) -> Vec<Value> {
     ];
     for listener in resources.listeners().filter(|it| it["type"] != "internal") {
         let kind = if listener["type"] == "nodeport" { "NodePort" } else { "LoadBalancer" };
-        let spec = |pods: &Value| json!({"type": kind, "selector": pods, "ports": [of_listener(listener)]});
+        let ports = [of_listener(listener)];
+        let spec = |pods: &Value| json!({"type": kind, "selector": pods, "ports": ports});
         let bootstrap = format!("shop-kafka-{}-bootstrap", text(listener, "/name"));
         all.push(object("Service", &bootstrap, kafka, &spec(&brokers)));
         for node in resources.nodes().iter().filter(|it| it.has_role("broker")) {

@@ -34,7 +34,8 @@ pub(super) fn restricted() -> Value {
 pub(super) fn objects(resources: &Resources, services: &[Value], namespace: &str) -> Vec<Value> {
     let (nodes, mut all) = (resources.nodes(), Vec::new());
     for node in &nodes {
-        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}});
+        let size = json!({"requests": {"storage": "2Gi"}});
+        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": size});
         let claim = format!("{}-{}", volume(node), node.pod);
         let mut claim = object("PersistentVolumeClaim", &claim, node.pool, &spec);
         if node.pool["spec"]["storage"]["volumes"][0]["deleteClaim"] != true {

@@ -20,8 +20,8 @@ const STORE: &str = "ca.p12";
 const STORE_PASSWORD: &str = "ca.password";
 
 /// Returns the entries that replace the `stored` ones of the CA Secret. During an adoption they
-/// follow Strimzi's Secrets. Later, those only serve a cluster that has Strimzi's data and never had
-/// CAs: after a rotation, Strimzi's keys are obsolete and may be compromised.
+/// follow Strimzi's Secrets. Later, those only serve a cluster that has Strimzi's data and never
+/// had CAs: after a rotation, Strimzi's keys are obsolete and may be compromised.
 pub(super) async fn import(
     client: &Client,
     spec: &Spec,
@@ -58,8 +58,8 @@ fn is_own(secret: &Secret, spec: &Spec) -> bool {
     secret.labels().get(labels::FENCED) == Some(&spec.name)
 }
 
-/// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets. A Secret becomes
-/// the cluster's only while it has the same CA, because another one belongs to another cluster.
+/// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets. A Secret
+/// becomes the cluster's only while it has the same CA. Otherwise it is another cluster's.
 pub(super) async fn publish(client: &Client, spec: &Spec, sets: [&CaSet; 2]) -> kube::Result<()> {
     let names = spec.layout.ca_secrets(&spec.name).filter(|_| spec.adoption.is_none());
     let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);

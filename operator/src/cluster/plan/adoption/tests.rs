@@ -164,7 +164,8 @@ fn node_may_stop_only_while_the_others_are_in_sync() {
 #[test]
 fn strimzis_volumes_need_the_layout_and_the_cluster_id() {
     let conflict = |edit: fn(&mut KafkaCluster)| {
-        let claim = json!({"metadata": {"labels": {"strimzi.io/cluster": "events", "strimzi.io/pool-name": "a"}}});
+        let labels = json!({"strimzi.io/cluster": "events", "strimzi.io/pool-name": "dual"});
+        let claim = json!({"metadata": {"labels": labels}});
         let mut state = ClusterState::default();
         state
             .observed
@@ -185,7 +186,9 @@ fn strimzis_volumes_need_the_layout_and_the_cluster_id() {
 
 #[test]
 fn confirmed_cluster_releases_pvcs_that_strimzi_took_back() {
-    let owner = json!({"apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaNodePool", "name": "dual", "uid": "1"});
+    let owner = json!({
+        "apiVersion": "kafka.strimzi.io/v1", "kind": "KafkaNodePool", "name": "dual", "uid": "1",
+    });
     let claim = json!({"metadata": {"name": "data-0-events-dual-0", "ownerReferences": [owner]}});
     let mut state = ClusterState::default();
     state
