@@ -127,6 +127,7 @@ fn operate(fixture: &Fixture<'_>, printed: &str) -> Result<()> {
         store::apply_credentials(restored, barnabas_testkit::seaweedfs::SECRET_KEY)?;
         apply_key(restored, "right")?;
         spec["tieredStorage"] = store.spec("second", &backup_spec());
+        spec["clusterId"].take();
         spec["restoreFrom"] = json!({"url": store::url("first")});
         restored.apply(&manifest("KafkaCluster", CLUSTER, &spec))?;
         await_phase(restored, CLUSTER, &["Independent"])?;
