@@ -117,7 +117,6 @@ fn config(resources: &Resources, node: &Node<'_>, services: &[Value], namespace:
 inter.broker.listener.name=REPLICATION-9091
 listener.name.controlplane-9090.ssl.client.auth=required
 listener.name.replication-9091.ssl.client.auth=required
-listener.name.tls-9093.ssl.truststore.location=/certs/clients-ca.crt
 ssl.keystore.type=PEM
 ssl.keystore.location=/tmp/node.pem
 ssl.truststore.type=PEM
@@ -173,7 +172,9 @@ fn listener_lines(
         let transport = if listener["tls"] == true { "SSL" } else { "PLAINTEXT" };
         protocols.push(format!("{}:{sasl}{transport}", lower.to_uppercase()));
         if authentication == "tls" {
-            lines.push(format!("listener.name.{lower}.ssl.client.auth=required"));
+            let ssl = format!("listener.name.{lower}.ssl");
+            lines.push(format!("{ssl}.client.auth=required"));
+            lines.push(format!("{ssl}.truststore.location=/certs/clients-ca.crt"));
         } else if !sasl.is_empty() {
             let module = "org.apache.kafka.common.security.scram.ScramLoginModule required;";
             lines.push(format!("listener.name.{lower}.sasl.enabled.mechanisms=SCRAM-SHA-512"));
