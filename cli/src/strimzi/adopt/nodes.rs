@@ -89,9 +89,20 @@ async fn fence(Scope { namespace, name }: &Scope) -> Result<()> {
     Ok(())
 }
 
+/// The check reads the node's own copy of the metadata, which can be behind the operator's view.
+async fn pass_preflight(scope: &Scope, node: &Node) -> Result<()> {
+    const ATTEMPTS: usize = 5;
+    for _ in 0..ATTEMPTS {
+        await_in_sync(scope).await?;
+        if preflight::run(scope, node).await? {
+            return Ok(());
+        }
+    }
+    Err(preflight::failed(node))
+}
+
 async fn stop_kafka(scope: &Scope, found: &Found, node: &Node) -> Result<()> {
-    await_in_sync(scope).await?;
-    Box::pin(preflight::run(scope, node)).await?;
+    Box::pin(pass_preflight(scope, node)).await?;
     let pod = found.listed_pod(node).map(Value::to_string);
     let saved = |_: &Value| json!({"metadata": {"annotations": {SAVED_POD: pod}}});
     for claim in found.claims_of(node) {

@@ -11,8 +11,9 @@ use crate::text::print_note;
 /// The reasons for which a container waits while all is well.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
-/// This also pulls the image onto the node before Kafka stops.
-pub(super) async fn run(scope: &Scope, node: &Node) -> Result<()> {
+/// Returns `false` if only the cluster's health is in the way, which may pass. This also pulls the
+/// image onto the node before Kafka stops.
+pub(super) async fn run(scope: &Scope, node: &Node) -> Result<bool> {
     let namespace = &scope.namespace;
     let set = json!(namespace.get(STATEFUL_SET, &node.set).await?);
     let pod = pod(&set, &json!(namespace.get(POD, &node.pod).await?), node);
@@ -39,10 +40,17 @@ pub(super) async fn run(scope: &Scope, node: &Node) -> Result<()> {
     let report = report.unwrap_or_else(|error| format!("{error}; {}", status["message"]));
     namespace.delete(POD, name).await?;
     report.lines().filter(|it| !it.is_empty()).for_each(print_note);
-    if status["phase"] == "Succeeded" {
-        return Ok(());
-    }
-    Err(Error::Failed(format!("the preflight check failed, so Kafka still runs {}", node.pod)))
+    let is_passed = status["phase"] == "Succeeded";
+    if is_passed || may_pass_later(&report) { Ok(is_passed) } else { Err(failed(node)) }
+}
+
+pub(super) fn may_pass_later(report: &str) -> bool {
+    let mut blockers = report.lines().filter_map(|it| it.strip_prefix("blocker ")).peekable();
+    blockers.peek().is_some() && blockers.all(|it| it.starts_with("[cluster]"))
+}
+
+pub(super) fn failed(node: &Node) -> Error {
+    Error::Failed(format!("the preflight check failed, so Kafka still runs {}", node.pod))
 }
 
 fn name_of_container(pod: &Value) -> &str {

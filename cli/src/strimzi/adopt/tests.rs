@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 use super::convert::{convert, convert_members};
 use super::found::{CONFIRMED, Found, PAUSE};
 use super::wait::{Poll, progress};
-use super::{checks, owners};
+use super::{checks, owners, preflight};
 use crate::strimzi::documents;
 
 const RESOURCES: &str = include_str!("tests/cluster.yaml");
@@ -160,6 +160,14 @@ fn confirmation_takes_users_that_the_stopping_operator_failed() {
     found.users[0]["status"]["conditions"] = json!([{"type": "NotReady", "status": "True"}]);
     let converted = convert_members(&found);
     assert_eq!((converted.users.len(), converted.blockers), (1, Vec::new()));
+}
+
+#[test]
+fn repeats_the_preflight_only_for_the_clusters_health() {
+    let health = "blocker [cluster] min.insync.replicas\n  wait\nwarning [config] a\n";
+    assert!(preflight::may_pass_later(health));
+    assert!(!preflight::may_pass_later(&format!("{health}blocker [config] b\n")));
+    assert!(!preflight::may_pass_later("error: permission denied"));
 }
 
 #[test]
