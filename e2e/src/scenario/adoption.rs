@@ -99,6 +99,10 @@ pub(super) fn with_a_stop(fixture: &Fixture<'_>) -> Result<()> {
         fixture.apply(&manifest("KafkaCluster", CLUSTER, &spec))?;
         strimzi.assign_load_balancers()?;
         fixture.await_reconciled(CLUSTER, TIMEOUT)?;
+        // The brokers may have started before the bootstrap address was in their certificate.
+        fixture.refresh_files(CLUSTER)?;
+        let lists_brokers = || clients::kcat_through_load_balancers(fixture, "-L", "");
+        fixture.kubernetes.until("clients connect", TIMEOUT, || lists_brokers().map(|_| true))?;
         check("after a stop")
     })
 }

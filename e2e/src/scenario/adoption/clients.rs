@@ -108,18 +108,23 @@ commit.interval.ms=500"
 
 /// Sends the last of the `sent` lines, and reads all of them.
 pub(super) fn exchange_through_load_balancers(fixture: &Fixture<'_>, sent: &str) -> Result<()> {
+    kcat_through_load_balancers(fixture, "-P", sent.lines().last().unwrap_or_default())?;
+    let received = kcat_through_load_balancers(fixture, "-Cqe", "")?;
+    ensure!(received.trim() == sent.trim(), "received {received:?} instead of {sent:?}");
+    Ok(())
+}
+
+pub(super) fn kcat_through_load_balancers(
+    fixture: &Fixture<'_>,
+    mode: &str,
+    input: &str,
+) -> Result<String> {
     packages::ensure(&[("kcat", "kcat")])?;
     let service = fixture.get(&format!("service/{CLUSTER}-kafka-external-bootstrap"))?;
     let address = text(&service, "/status/loadBalancer/ingress/0/ip");
     let clerk = Credentials::read(fixture, "clerk")?;
-    let config = clerk.config(&format!("{address}:9094"), "SSL")?;
-    let kcat = |mode: &str| {
-        let mut kcat = fixture.local_cluster.command_in_namespace("kcat");
-        kcat.arg("-F").arg(&config).args([mode, "-m", "60", "-t", "orders", "-p", "0"]);
-        kcat
-    };
-    process::output_with_input(&mut kcat("-P"), sent.lines().last().unwrap_or("").as_bytes())?;
-    let received = process::output(&mut kcat("-Cqe"))?;
-    ensure!(received.trim() == sent.trim(), "received {received:?} instead of {sent:?}");
-    Ok(())
+    let mut kcat = fixture.local_cluster.command_in_namespace("kcat");
+    kcat.arg("-F").arg(clerk.config(&format!("{address}:9094"), "SSL")?);
+    kcat.args([mode, "-m", "60", "-t", "orders", "-p", "0"]);
+    process::output_with_input(&mut kcat, input.as_bytes())
 }
