@@ -102,7 +102,9 @@ fn leaves_new_fields_alone(
     ensure!(objects()? == before, "0.4.0 changed an object:\n{before}\n{}", objects()?);
     rejects_new_fields(fixture, &clusters[1].1)?;
     install_next(fixture)?;
-    apply()?;
+    // The fields are accepted again once this operator has written the status.
+    let restored = || apply().map(|()| true);
+    fixture.kubernetes.until("the manifests are restored", ROLLOUT_TIMEOUT, restored)?;
     ensure!(objects()? == before, "the upgrade changed an object:\n{before}\n{}", objects()?);
     Ok(())
 }
