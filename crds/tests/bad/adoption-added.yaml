@@ -1,7 +1,7 @@
 # rejected: adoption cannot be added
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-added}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -10,7 +10,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-added}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg

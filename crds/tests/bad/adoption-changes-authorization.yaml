@@ -1,7 +1,7 @@
 # rejected: must stay those of Strimzi
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-changes-autho}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -11,7 +11,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-changes-autho}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg

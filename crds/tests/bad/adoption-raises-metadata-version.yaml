@@ -1,7 +1,7 @@
 # rejected: confirm the adoption before
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-raises-metada}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg

@@ -1,7 +1,7 @@
 # rejected: authorization requires layout: Strimzi
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: authorization-without}
 spec:
   nodePools: [{name: a, storage: {size: 1Gi}}]
   listeners: [{name: plain, port: 9092}]

@@ -1,7 +1,7 @@
 # rejected: layout cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: layout-changed}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -10,7 +10,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: layout-changed}
 spec:
   nodePools: [{name: a, storage: {size: 1Gi}}]
   listeners: [{name: plain, port: 9092}]

@@ -1,7 +1,7 @@
 # rejected: storage.volumeId cannot change
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: storage-volume-id-chan}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -10,7 +10,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: storage-volume-id-chan}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg

@@ -1,6 +1,6 @@
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-confirmed}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -10,7 +10,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-confirmed}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
@@ -20,7 +20,7 @@ spec:
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
-metadata: {name: events}
+metadata: {name: adoption-confirmed}
 spec:
   layout: Strimzi
   clusterId: W4SffVPhQFumCqohLai8Fg
