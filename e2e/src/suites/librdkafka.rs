@@ -24,6 +24,10 @@ const ZSTD: (&str, &str) = ("/usr/include/zstd.h", "libzstd-dev");
 /// Fails without zstd, which 0171 sends.
 const BUILD: &str = "./configure --disable-gssapi && grep -q 'WITH_ZSTD 1' config.h && \
                      make -j2 libs && make -C tests build";
+/// 0081 means to wait for a session timeout and one second. The runner overrides its timeout of 5 s
+/// with 6 s, so that DeleteGroups races with the expiry.
+const PATCH: &str =
+    "sed -i 's|rd_sleep(6);|rd_sleep(test_session_timeout_ms / 1000 + 1);|' tests/0081-admin.c";
 
 /// Runs the tests whose names contain one of `only`, or all.
 pub(super) fn run(binary: &Path, dir: &Path, only: &[String]) -> Result<SuiteReport> {
@@ -56,12 +60,13 @@ fn build() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++"), ("python3", "python3"), OPENSSL, ZSTD])?;
     let manifest = barnabas_testkit::repository().join("e2e/clients/librdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
-    let dir = cache::get_or_create("librdkafka", &[&lock, BUILD.as_bytes()], |dir| {
+    let script = format!("{PATCH} && {BUILD}");
+    let dir = cache::get_or_create("librdkafka", &[&lock, script.as_bytes()], |dir| {
         progress::step("build librdkafka and its tests (once, about 4 minutes)", || {
             let sources = super::rdkafka::crate_dir(&manifest, "rdkafka-sys")?;
             process::output(Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(dir))?;
             let built = dir.join("librdkafka");
-            process::output(Command::new("sh").args(["-c", BUILD]).current_dir(built)).map(|_| ())
+            process::output(Command::new("sh").args(["-c", &script]).current_dir(built)).map(drop)
         })
     })?;
     Ok(dir.join("librdkafka"))
