@@ -1,5 +1,5 @@
 # Builds the images from source, for the architecture of the container engine:
-#   docker build --target broker -t localhost/barnabas/broker:0.5.0 .
+#   docker build --target broker -t localhost/barnabas/broker:0.6.0 .
 # broker/Dockerfile and operator/Dockerfile package binaries that were built elsewhere.
 
 # A Debian-based image with the Rust version of rust-toolchain.toml.

@@ -3,7 +3,7 @@
 # docker/compose.yaml adds a health check and an init container, on the drop-in image.
 services:
   kafka:
-    image: localhost/barnabas/broker:0.5.0
+    image: localhost/barnabas/broker:0.6.0
     hostname: kafka
     ports:
     # There is no authentication, so accept connections only from this host.

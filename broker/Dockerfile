@@ -1,7 +1,7 @@
 # The broker, one static binary. Built by (on Debian, install musl-tools first):
 #   rustup target add x86_64-unknown-linux-musl
 #   cargo build --release --target x86_64-unknown-linux-musl -p barnabas-broker
-#   docker build -f broker/Dockerfile -t localhost/barnabas/broker:0.5.0 \
+#   docker build -f broker/Dockerfile -t localhost/barnabas/broker:0.6.0 \
 #     "${CARGO_TARGET_DIR:-target}/x86_64-unknown-linux-musl/release"
 FROM scratch
 COPY barnabas-broker /barnabas-broker

@@ -3,7 +3,7 @@
 name: barnabas-example
 services:
   kafka:
-    image: localhost/barnabas/kafka:0.5.0
+    image: localhost/barnabas/kafka:0.6.0
     ports:
     # There is no authentication, so accept connections only from this host.
     - 127.0.0.1:9092:9092
@@ -24,7 +24,7 @@ services:
       interval: 2s
       retries: 30
   create-topics:
-    image: localhost/barnabas/kafka:0.5.0
+    image: localhost/barnabas/kafka:0.6.0
     depends_on:
       kafka:
         condition: service_healthy

@@ -26,7 +26,7 @@ spec:
       reconcileStrategy: Revision
   values:
     image: {repository: registry.example.com/barnabas/operator}
-    brokerImage: registry.example.com/barnabas/broker:0.5.0
+    brokerImage: registry.example.com/barnabas/broker:0.6.0
 ---
 apiVersion: v1
 kind: Namespace

@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -40,7 +40,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -52,7 +52,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - apiGroups: [kafka.barnabas.dev]
@@ -136,7 +136,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -161,7 +161,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -177,7 +177,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 # A separate role, because a KafkaConnect runs images and reads Secrets of its namespace. The
@@ -198,7 +198,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 # Not aggregated into `admin`: a KafkaTenant affects other namespaces, and a KafkaCluster causes the
 # operator to create TLSRoutes, which `admin` may not create.
@@ -215,7 +215,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -235,7 +235,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - apiGroups: [coordination.k8s.io]
@@ -261,7 +261,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -281,7 +281,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -301,7 +301,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -327,12 +327,12 @@ spec:
           type: RuntimeDefault
       containers:
       - name: operator
-        image: "localhost/barnabas/operator:0.5.0"
+        image: "localhost/barnabas/operator:0.6.0"
         imagePullPolicy: IfNotPresent
         args:
         - run
         - --json
-        - --broker-image=localhost/barnabas/broker:0.5.0
+        - --broker-image=localhost/barnabas/broker:0.6.0
         - --lease-name=barnabas-operator
         env:
         - name: POD_NAME

@@ -4,5 +4,5 @@ description: The operator that runs Barnabas, Apache Kafka for Kubernetes withou
 type: application
 # From 1.31 on, kubectl can also select KafkaTopics by spec.clusterRef.name.
 kubeVersion: ">=1.30.0-0"
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0
