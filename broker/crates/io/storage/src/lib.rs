@@ -6,7 +6,8 @@
 //! * [`directory`]: the files and directory names of a log directory.
 //!
 //! All I/O is blocking and belongs on dedicated threads. The caller supplies the time. The formats
-//! match Apache Kafka 4.3 byte for byte. Only [`SliceIndex`], for data in a bucket, is our own.
+//! match Apache Kafka 4.3 byte for byte. [`SliceIndex`], for data in a bucket, and a log's
+//! [`Marker`] are our own.
 
 mod cleaner;
 mod config;
@@ -16,6 +17,7 @@ mod epoch;
 mod file_names;
 mod index;
 pub mod log;
+mod marker;
 mod producer;
 mod segment;
 mod slice;
@@ -29,6 +31,7 @@ pub use self::log::{
     ExportRequest, LocalRetention, Log, LogConfig, LogError, LogSlice, LogStats, OpenOptions, Pace,
     ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, TimestampOffset,
 };
+pub use self::marker::Marker;
 pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};
 pub use self::segment::FileRange;
 pub use self::slice::{SliceChunk, SliceIndex, SliceIndexError};

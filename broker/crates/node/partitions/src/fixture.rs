@@ -9,10 +9,12 @@ use barnabas_metadata::record::{
     ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionRecord, TopicRecord,
 };
 use barnabas_metrics::Metrics;
+use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::SystemClock;
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
+use bytes::Bytes;
 
 use crate::{LogDir, PartitionKey, Partitions, Replica};
 
@@ -82,6 +84,13 @@ pub(crate) async fn apply_records(
     let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
     let (image, changes) = delta.finish(provenance);
     partitions.apply(&image, &changes).await;
+}
+
+/// A batch of one record.
+pub(crate) fn record() -> Bytes {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.append(0, None, Some(b"value"));
+    builder.build().to_bytes()
 }
 
 /// Starts a broker that leads [`KEY`] with this ISR.

@@ -91,6 +91,7 @@ impl Replica {
         let wake_ups = core.into_wake_ups();
         if start > self.log.start_offset() {
             self.move_start(|log| self.dir().writes.run(|| log.increment_start_offset(start)))?;
+            self.store_start()?;
         }
         drop(appending);
         drop(wake_ups);
@@ -205,9 +206,6 @@ impl Replica {
         }
         if self.may_miss_seal(sent) {
             self.restart_at(end, clock)?;
-        }
-        if self.link().is_some() && self.straddled_base(&records).is_some() {
-            self.checkpoint_copy_start(sent.log_start_offset.min(end))?;
         }
         let epoch = sent.leader_epoch.0;
         match self.store(&records, epoch, clock) {

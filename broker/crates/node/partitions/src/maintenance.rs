@@ -169,7 +169,8 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
         let Some(replica) = partitions.get(&key) else { continue };
         let clock = Arc::clone(partitions.clock());
         let submitted = dir.background.submit(move || {
-            let result = replica.log.flush(flush.upto);
+            let result =
+                replica.log.flush(flush.upto).and_then(|()| replica.log.store_list_unless_full());
             let is_synced = result.is_ok();
             if let Err(error) = result
                 && !replica.log.is_deleted()

@@ -13,7 +13,7 @@ use std::time::Duration;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::TopicPartition;
-use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, OpenOptions};
+use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, Marker, OpenOptions};
 use barnabas_wire::ErrorCode;
 
 use self::copying::{Action, Completion, Conditions, Copying, Event, MoveResult};
@@ -309,6 +309,7 @@ impl Move {
         let options = |dir: PathBuf| OpenOptions {
             topic_id: Some(self.replica.key.topic),
             config: (*self.replica.settings().log).clone(),
+            marker: Some(Marker::from_random(machine::random())),
             log_start_offset: start,
             clean_shutdown: false,
             ..OpenOptions::new(dir, partition.clone(), now_ms)
@@ -363,6 +364,7 @@ impl Move {
             action = replacing.step(event, now);
         }
         let source = self.replica.dir();
+        copy.store_list()?;
         self.install(copy).map_err(LogError::from)?;
         log.exchange(copy);
         self.replica.set_dir(Arc::clone(&self.target));

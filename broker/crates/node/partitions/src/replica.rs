@@ -353,6 +353,8 @@ impl Replica {
     /// while a cluster link makes the topic read-only.
     pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
+        // A move between log directories must not miss the new start.
+        let appending = self.appending.lock().unpoisoned();
         let high_watermark = {
             let core = self.core();
             if !core.is_leader() {
@@ -367,7 +369,16 @@ impl Replica {
             return Err(PartitionError::OutOfRange);
         }
         self.move_start(|log| log.increment_start_offset(offset))?;
-        Ok(self.log.start_offset())
+        drop(appending);
+        let start = self.log.start_offset();
+        self.store_start()?;
+        Ok(start)
+    }
+
+    /// Makes the log start offset durable. Blocks on the disk.
+    pub(super) fn store_start(&self) -> Result<(), PartitionError> {
+        let stored = machine::wait_for_disk(|| self.log.store_list());
+        stored.map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))
     }
 
     /// Deletes the segments that exceed retention and returns their number. Blocks on the disk.

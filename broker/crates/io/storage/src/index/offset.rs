@@ -22,13 +22,12 @@ impl OffsetIndex {
     }
 
     /// Where to start a scan for `offset`: at or before the batch that holds it.
-    pub(crate) fn position(
+    pub(crate) fn at_or_below(
         &mut self,
         partition_dir: &PartitionDir,
         offset: i64,
-    ) -> Result<u32, IndexError> {
-        let found = self.floor(partition_dir, |entry| entry.offset <= offset)?;
-        Ok(found.map_or(0, |entry| entry.position))
+    ) -> Result<Option<OffsetEntry>, IndexError> {
+        self.floor(partition_dir, |entry| entry.offset <= offset)
     }
 
     /// An offset above those of all batches that start below `position`, if one is indexed.

@@ -108,10 +108,11 @@ fn lookups_find_the_floor_in_file_and_memory() {
     let scattered = [12_041, 50, 51, 59, 60, 5_000, 5_059, 12_039, 12_040, 51, i64::MAX];
     for offset in scattered.into_iter().chain(50..12_100).chain((50..12_100).rev()) {
         let number = ((offset - 50) / 10).min(i64::from(count) - 1);
-        let position = index.position(&partition_dir, offset).unwrap();
+        let position =
+            index.at_or_below(&partition_dir, offset).unwrap().map_or(0, |it| it.position);
         assert_eq!(i64::from(position), 100 * number, "{offset}");
     }
-    assert_eq!(index.position(&partition_dir, 49).unwrap(), 0);
+    assert_eq!(index.at_or_below(&partition_dir, 49).unwrap(), None);
     index.truncate_to(&partition_dir, 5_060).unwrap();
     assert_eq!(index.last(), Some(OffsetEntry { offset: 5_050, position: 50_000 }));
     index.entries.release(&partition_dir).unwrap();

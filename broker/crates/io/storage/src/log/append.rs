@@ -95,8 +95,8 @@ impl Log {
         leader_epoch: i32,
         now_ms: i64,
     ) -> Result<Option<AppendInfo>, AppendError> {
+        self.restart_at_straddling(records, leader_epoch, now_ms)?;
         let mut writer = self.writer.lock().unpoisoned();
-        self.restart_at_straddling(&mut writer, records, leader_epoch, now_ms)?;
         let batches = self.parse_replicated(records, leader_epoch)?;
         let appending: Vec<PendingBatch<'_>> = batches
             .iter()
@@ -123,9 +123,9 @@ impl Log {
         Ok(total)
     }
 
+    /// The segment list keeps the old start, so that a crash exposes no records below it.
     fn restart_at_straddling(
         &self,
-        writer: &mut Writer,
         records: &Bytes,
         leader_epoch: i32,
         now_ms: i64,
@@ -143,7 +143,11 @@ impl Log {
         if self.has_failed() {
             return Err(AppendError::Offline);
         }
-        self.start_at_locked(writer, first.header.base_offset, now_ms)?;
+        let mut listing = self.listing.lock().unpoisoned();
+        self.update_list(&mut listing)?;
+        let mut writer = self.writer.lock().unpoisoned();
+        self.unlist_truncated(&mut listing, 0, start)?;
+        self.start_at_locked(&mut writer, first.header.base_offset, now_ms)?;
         Ok(())
     }
 

@@ -151,7 +151,11 @@ impl Log {
             view,
             bytes: Cell::new(0),
         };
-        cleaning.run(&cleanable).map_err(|error| cleaning.classify_error(error))
+        let cleaned = cleaning.run(&cleanable).and_then(|cleaned| {
+            self.store_list_unless_full()?;
+            Ok(cleaned)
+        });
+        cleaned.map_err(|error| cleaning.classify_error(error))
     }
 
     /// Aborts a running cleaning and prevents new ones until the guard is dropped.

@@ -26,6 +26,9 @@ pub enum LogError {
     /// A disk operation failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
+    /// The log does not reach [`OpenOptions::required_end`](super::OpenOptions::required_end).
+    #[error("the log ends too early, at offset {0}")]
+    Incomplete(i64),
     /// An earlier sync failed, so the on-disk state is unknown until restart.
     #[error("the log failed before and is offline until a restart")]
     Offline,
@@ -166,6 +169,7 @@ impl LogError {
     pub(super) fn from_recovery(dir: PathBuf, error: RecoverError) -> Self {
         match error {
             RecoverError::Walk(error) => Self::from_walk(dir, error),
+            RecoverError::Incomplete(end) => Self::Incomplete(end),
             RecoverError::Corrupt { position, reason, .. } => {
                 Self::Corrupt { dir, position, reason }
             }

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use super::OpenOptions;
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, Entry, OpenMode, PartitionDir};
 use crate::index::TxnIndex;
+use crate::marker::{Fingerprint, FoundMarker, Marker, SegmentList};
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
 /// A partition directory, read once for all checks that precede opening its log.
@@ -13,6 +15,7 @@ use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 pub struct ScannedDir {
     pub(super) metadata: Option<PartitionMetadata>,
     pub(super) entries: Vec<Entry>,
+    pub(super) marker: Option<FoundMarker>,
 }
 
 impl ScannedDir {
@@ -26,15 +29,32 @@ impl ScannedDir {
         dir: &Path,
         metadata: Option<PartitionMetadata>,
     ) -> Result<Self, DiskError> {
-        Ok(Self { metadata, entries: disk.scan(dir, needs_size)? })
+        let entries = disk.scan(dir, needs_size)?;
+        Ok(Self { metadata, marker: FoundMarker::load(disk, dir, &entries)?, entries })
+    }
+
+    /// The offset below which the segment list shows the log to have been synced.
+    #[must_use]
+    pub fn synced_offset(&self) -> i64 {
+        self.segment_list().map_or(0, |list| list.synced)
+    }
+
+    pub(super) fn segment_list(&self) -> Option<&SegmentList> {
+        self.marker.as_ref()?.list.as_ref()
+    }
+
+    /// The stored log start offset. The checkpoint has no checksum, so the list takes precedence.
+    pub(super) fn start_offset(&self, options: &OpenOptions) -> i64 {
+        self.segment_list().map_or(options.log_start_offset, |list| list.start)
     }
 }
 
-/// Whether [`FoundFiles::record`] uses the size of a file.
+/// Whether [`FoundFiles::record`] or [`FoundMarker::load`] uses the size of a file.
 fn needs_size(name: &str) -> bool {
     [Suffix::Log, Suffix::OffsetIndex, Suffix::TxnIndex]
         .iter()
         .any(|it| name.ends_with(it.as_str()))
+        || Marker::parse(name).is_some()
 }
 
 /// Segments by base offset and producer snapshots, as left on the disk.
@@ -55,10 +75,11 @@ pub(super) struct FoundSegment {
 }
 
 /// Removes leftovers of interrupted deletions and cleanings, completes pending swaps, and lists the
-/// remaining files.
+/// remaining files. Keeps the `marker`.
 pub(super) fn clean_up(
     partition_dir: &PartitionDir,
     entries: &[Entry],
+    marker: Option<Marker>,
 ) -> Result<FoundFiles, DiskError> {
     let parsed: Vec<_> =
         entries.iter().filter_map(|entry| Some((entry, parse_file_name(&entry.name)?))).collect();
@@ -69,6 +90,7 @@ pub(super) fn clean_up(
     for (entry, file) in &parsed {
         let path = || partition_dir.path(&entry.name);
         match file.stage {
+            Stage::Deleted if marker.is_some() && Marker::parse(&entry.name) == marker => {}
             Stage::Deleted | Stage::Cleaned => partition_dir.disk().remove_file(&path())?,
             // The cleaning was not finished: its inputs are still there.
             Stage::Swap if first_cleaned.is_some_and(|first| file.offset >= first) => {
@@ -83,7 +105,7 @@ pub(super) fn clean_up(
     }
     if swapped {
         finish_swap(partition_dir)?;
-        return clean_up(partition_dir, &partition_dir.disk().list(&partition_dir.dir())?);
+        return clean_up(partition_dir, &partition_dir.disk().list(&partition_dir.dir())?, marker);
     }
     remove_orphans(partition_dir, &mut found)?;
     Ok(found)
@@ -130,25 +152,35 @@ impl FoundFiles {
         remove_orphans(partition_dir, self)
     }
 
-    /// Removes torn transaction indexes of the segments that recovery skips, so that they are
-    /// rebuilt. Removes the offset index first, because only its absence triggers the rebuild after
-    /// a crash.
-    pub(super) fn remove_torn_txn_indexes(
+    /// Removes the transaction indexes that recovery skips if they are torn or differ from `list`,
+    /// so that they are rebuilt. Removes the offset index first, because only its absence triggers
+    /// the rebuild after a crash.
+    pub(super) fn remove_damaged_txn_indexes(
         &mut self,
         partition_dir: &PartitionDir,
         recover_from: i64,
+        list: Option<&SegmentList>,
     ) -> Result<(), DiskError> {
         let mut next_base = i64::MAX;
         for (&base, segment) in self.segments.iter_mut().rev() {
-            if next_base <= recover_from && TxnIndex::is_torn(segment.txn_index_size) {
-                let path = |suffix| partition_dir.path(&file_name(base, suffix));
-                let torn = path(Suffix::TxnIndex);
-                tracing::warn!(file = %torn.display(), "rebuilding a torn transaction index");
+            let path = |suffix| partition_dir.path(&file_name(base, suffix));
+            let size = segment.txn_index_size;
+            let is_damaged = match list.and_then(|list| list.segment(base)) {
+                Some(listed) if listed.txn_index.size == size && size > 0 => {
+                    listed.txn_index
+                        != Fingerprint::of(partition_dir.disk(), &path(Suffix::TxnIndex))?
+                }
+                Some(listed) => listed.txn_index.size != size,
+                None => TxnIndex::is_torn(size),
+            };
+            if next_base <= recover_from && is_damaged {
+                let damaged = path(Suffix::TxnIndex);
+                tracing::warn!(file = %damaged.display(), "rebuilding a damaged transaction index");
                 if segment.index_size.take().is_some() {
                     partition_dir.disk().remove_file(&path(Suffix::OffsetIndex))?;
                 }
                 partition_dir.sync()?;
-                partition_dir.disk().remove_file(&torn)?;
+                remove_if_present(partition_dir, &damaged)?;
             }
             next_base = base;
         }
@@ -161,14 +193,17 @@ fn remove_orphans(partition_dir: &PartitionDir, found: &mut FoundFiles) -> Resul
     let orphans = found.segments.extract_if(.., |_, segment| !segment.has_log);
     for (offset, _) in orphans {
         for suffix in [Suffix::OffsetIndex, Suffix::TimeIndex, Suffix::TxnIndex] {
-            match partition_dir.disk().remove_file(&partition_dir.path(&file_name(offset, suffix)))
-            {
-                Err(error) if !error.is_not_found() => return Err(error),
-                _ => {}
-            }
+            remove_if_present(partition_dir, &partition_dir.path(&file_name(offset, suffix)))?;
         }
     }
     Ok(())
+}
+
+fn remove_if_present(partition_dir: &PartitionDir, path: &Path) -> Result<(), DiskError> {
+    match partition_dir.disk().remove_file(path) {
+        Err(error) if !error.is_not_found() => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// Replaces the segments in each `.swap` file's offset range with that file.

@@ -128,6 +128,7 @@ impl Log {
             self.partition_dir().sync()?;
         }
         drop(flushing);
+        self.store_list()?;
         self.release()?;
         Ok(())
     }

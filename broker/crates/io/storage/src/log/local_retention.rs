@@ -38,7 +38,7 @@ impl Log {
         drop(writer);
         let Some(last) = uploaded.checked_sub(1) else { return Ok(0) };
         let prepared = self.prepare_local_start(&view, view.end_of(last), truncations);
-        let mut writer = self.writer.lock().unpoisoned();
+        let mut listing = self.listing.lock().unpoisoned();
         let first = Arc::clone(&self.view.lock().unpoisoned().segments[0]);
         // After a concurrent truncation, errors only mean that files have changed.
         if self.truncations() != truncations
@@ -48,7 +48,7 @@ impl Log {
             return Ok(0);
         }
         create_marker(&self.partition_dir())?;
-        self.delete_first(&mut writer, uploaded, view.start, now_ms)?;
+        self.delete_first(&mut listing, uploaded, view.start, now_ms)?;
         Ok(uploaded)
     }
 

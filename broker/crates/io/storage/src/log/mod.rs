@@ -14,6 +14,7 @@ mod exchange;
 mod export;
 mod files;
 mod flush;
+mod listing;
 mod local_retention;
 mod missing;
 mod offset_marker;
@@ -48,6 +49,7 @@ pub use self::error::{AppendError, CleanError, LogError, ReadError};
 pub use self::exchange::{Copied, CopyError};
 pub use self::export::{ExportRequest, LogSlice};
 pub use self::files::ScannedDir;
+use self::listing::Listing;
 pub use self::options::OpenOptions;
 pub use self::read::{ReadRequest, ReadResult};
 pub use self::retention::DeletedSegments;
@@ -83,6 +85,8 @@ pub struct Log {
     cleaning: Mutex<()>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
+    /// Boxed to keep a replica in its allocator size class.
+    listing: Box<Mutex<Listing>>,
     /// Held by every mutation.
     writer: DiskMutex<Writer>,
     config: ArcSwap<LogConfig>,

@@ -37,7 +37,7 @@ impl Log {
     /// See [`Log::open`].
     pub fn open_scanned(
         disk: &Arc<dyn Disk>,
-        options: OpenOptions,
+        mut options: OpenOptions,
         scanned: &ScannedDir,
     ) -> Result<Self, LogError> {
         let partition_dir = Arc::new(PartitionDir::new(Arc::clone(disk), options.dir.clone()));
@@ -45,10 +45,16 @@ impl Log {
         if options.clean_shutdown && !adds_topic_id {
             partition_dir.assume_clean();
         }
-        let found = clean_up(&partition_dir, &scanned.entries)?;
+        let found_marker = options.marker.and(scanned.marker.as_ref());
+        let list = found_marker.and_then(|found| found.list.as_ref());
+        if let Some(list) = list {
+            options.log_start_offset = scanned.start_offset(&options);
+            options.recovery_point = options.recovery_point.max(list.synced);
+        }
+        let found = clean_up(&partition_dir, &scanned.entries, found_marker.map(|it| it.marker))?;
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
-        let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
+        let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref(), list)?;
         let names = || scanned.entries.iter().map(|entry| entry.name.as_str());
         let marker = names().filter_map(|it| CONTIGUOUS_FROM.parse(it)).min().unwrap_or(ABSENT);
         let local_from = names().find_map(|it| LOCAL_FROM.parse(it)).unwrap_or(ABSENT);
@@ -58,27 +64,44 @@ impl Log {
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
+        let were_rebuilt = !recovery.unindexed.is_empty();
         let opened = recovery.run(scanned.entries.is_empty())?;
         log_opened(&options, &opened);
         let was_synced = options.clean_shutdown || options.recovery_point > opened.start;
         let has_unsynced_topic_id = adds_topic_id || (topic_id.is_some() && !was_synced);
-        let log = Self {
+        let (has_unsynced_gap, new_marker) = (opened.has_unsynced_gap, options.marker);
+        let writer = Writer { has_unsynced_topic_id, contiguous_from, ..Writer::default() };
+        let mut log = Self::new(partition_dir, options, opened, writer, has_file);
+        log.topic_id = topic_id;
+        log.local_from = AtomicI64::new(local_from);
+        log.has_remote_file = AtomicBool::new(remote.is_some());
+        log.open_list(found_marker, new_marker, were_rebuilt)?;
+        if has_unsynced_gap {
+            log.flush_all()?;
+        }
+        Ok(log)
+    }
+
+    fn new(
+        partition_dir: Arc<PartitionDir>,
+        options: OpenOptions,
+        opened: RecoveredLog,
+        writer: Writer,
+        has_epoch_file: bool,
+    ) -> Self {
+        Self {
             partition_dir: Mutex::new(partition_dir),
             partition: options.partition,
-            topic_id,
+            topic_id: None,
             cleaning: Mutex::new(()),
-            writer: DiskMutex::new(Writer {
-                snapshot: opened.snapshot,
-                has_unsynced_topic_id,
-                contiguous_from,
-                ..Writer::default()
-            }),
             flushing: Mutex::new(()),
+            listing: Box::default(),
+            writer: DiskMutex::new(Writer { snapshot: opened.snapshot, ..writer }),
             config: arc_swap::ArcSwap::from_pointee(options.config),
             epochs: DiskMutex::new(Epochs {
                 cache: opened.epochs,
                 outdated_from: opened.epochs_outdated_from.unwrap_or(UP_TO_DATE),
-                has_file,
+                has_file: has_epoch_file,
                 written: 0,
             }),
             producers: Mutex::new(opened.producers),
@@ -90,19 +113,15 @@ impl Log {
             recovery_point: AtomicI64::new(opened.recovery_point),
             high_watermark: AtomicI64::new(opened.start),
             uploaded: AtomicI64::new(NOT_UPLOADED),
-            local_from: AtomicI64::new(local_from),
+            local_from: AtomicI64::new(ABSENT),
             awaits_upload: AtomicBool::new(false),
-            has_remote_file: AtomicBool::new(remote.is_some()),
+            has_remote_file: AtomicBool::new(false),
             truncations: AtomicU64::new(0),
             is_cleaning_paused: AtomicBool::new(false),
             failed: AtomicBool::new(false),
             deleted: AtomicBool::new(false),
             in_use: AtomicU8::new(super::IDLE),
-        };
-        if opened.has_unsynced_gap {
-            log.flush_all()?;
         }
-        Ok(log)
     }
 }
 

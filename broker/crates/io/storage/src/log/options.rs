@@ -6,6 +6,7 @@ use barnabas_wire::Uuid;
 
 use crate::config::LogConfig;
 use crate::directory::TopicPartition;
+use crate::marker::Marker;
 
 /// The configuration and checkpointed state needed to open a log.
 #[derive(Clone, Debug)]
@@ -19,10 +20,14 @@ pub struct OpenOptions {
     pub topic_id: Option<Uuid>,
     /// Effective configuration.
     pub config: LogConfig,
-    /// From the log-start checkpoint, else 0.
+    /// The marker for a log that has none. With `None`, the log keeps no segment list.
+    pub marker: Option<Marker>,
+    /// From the log-start checkpoint, else 0. The segment list overrides it.
     pub log_start_offset: i64,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,
+    /// The log must reach this offset, or else fails to open and keeps its records.
+    pub required_end: i64,
     /// No cleaner can have touched the log under any configuration, so every gap is a loss.
     pub is_never_compacted: bool,
     /// The log directory was shut down cleanly: nothing needs to be checked.
@@ -40,8 +45,10 @@ impl OpenOptions {
             partition,
             topic_id: None,
             config: LogConfig::default(),
+            marker: None,
             log_start_offset: 0,
             recovery_point: 0,
+            required_end: 0,
             is_never_compacted: false,
             clean_shutdown: true,
             now_ms,

@@ -13,6 +13,7 @@ use super::replay::replay;
 use super::{LogError, OpenOptions};
 use crate::disk::{DiskError, PartitionDir};
 use crate::epoch::EpochCache;
+use crate::marker::SegmentList;
 use crate::producer::Producers;
 use crate::segment::{Segment, Walk, can_hold};
 use crate::slice::SliceIndex;
@@ -59,6 +60,7 @@ impl<'a> Recovery<'a> {
         options: &'a OpenOptions,
         mut found: FoundFiles,
         remote: Option<&'a SliceIndex>,
+        list: Option<&SegmentList>,
     ) -> Result<Self, LogError> {
         if let Some(remote) = remote {
             found.remove_below(partition_dir, remote.end_offset)?;
@@ -67,7 +69,7 @@ impl<'a> Recovery<'a> {
                 found.snapshots.insert(remote.end_offset);
             }
         }
-        found.remove_torn_txn_indexes(partition_dir, first_unsynced(options))?;
+        found.remove_damaged_txn_indexes(partition_dir, first_unsynced(options), list)?;
         let open = |(base, found): (&i64, &FoundSegment)| {
             let segment =
                 Segment::open(Arc::clone(partition_dir), *base, found.size, found.modified_ms);
@@ -127,6 +129,7 @@ impl<'a> Recovery<'a> {
         };
         let first = self.remote.map_or(self.segments[0].base(), |remote| remote.base_offset);
         let start = self.options.log_start_offset.max(first);
+        self.check_end(end.max(start))?;
         if end < start {
             self.restart_at(start)?;
             epochs.clear();
@@ -165,6 +168,7 @@ impl<'a> Recovery<'a> {
             let next_base = self.segments.get(index + 1).map(|next| next.base());
             let intact_below = next_base.is_some_and(|next| next <= recover_from);
             if index > 0 && self.is_detached(&segment, end)? {
+                self.check_end(end)?;
                 let (next, dir) = (segment.base(), self.partition_dir.dir());
                 tracing::warn!(end, next, dir = %dir.display(), "removed segments after a gap");
                 self.drop_from(index)?;
@@ -183,13 +187,18 @@ impl<'a> Recovery<'a> {
                 continue;
             }
             let recovered = segment
-                .recover(recover_from, &self.options.config, &mut |_, placed| {
-                    let epoch = placed.header.partition_leader_epoch;
-                    if epochs.latest().is_none_or(|latest| epoch > latest.epoch) {
-                        dirty |= epochs.assign(epoch, placed.header.base_offset);
-                    }
-                    Ok(())
-                })
+                .recover(
+                    recover_from,
+                    self.required_end(),
+                    &self.options.config,
+                    &mut |_, placed| {
+                        let epoch = placed.header.partition_leader_epoch;
+                        if epochs.latest().is_none_or(|latest| epoch > latest.epoch) {
+                            dirty |= epochs.assign(epoch, placed.header.base_offset);
+                        }
+                        Ok(())
+                    },
+                )
                 .map_err(|error| LogError::from_recovery(self.partition_dir.dir(), error))?;
             end = recovered.end_offset;
             index += 1;
@@ -203,6 +212,16 @@ impl<'a> Recovery<'a> {
         }
         self.epochs_dirty |= dirty;
         Ok(end)
+    }
+
+    /// No records are required below the log start.
+    fn required_end(&self) -> i64 {
+        let OpenOptions { required_end, log_start_offset, .. } = *self.options;
+        if required_end > log_start_offset { required_end } else { 0 }
+    }
+
+    fn check_end(&self, end: i64) -> Result<(), LogError> {
+        if end < self.required_end() { Err(LogError::Incomplete(end)) } else { Ok(()) }
     }
 
     /// Whether a segment is not contiguous with its predecessor, because of a crash or an earlier

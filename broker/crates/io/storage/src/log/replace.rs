@@ -102,7 +102,7 @@ impl Log {
         truncations: u64,
         now_ms: i64,
     ) -> Result<bool, CleanError> {
-        let mut writer = self.writer.lock().unpoisoned();
+        let mut listing = self.listing.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         let first = view.floor(old[0].base());
         let now = view.segments.get(first..first + old.len()).unwrap_or_default();
@@ -111,6 +111,8 @@ impl Log {
         if !is_same || !is_usable || self.truncations() != truncations {
             return Err(CleanError::Interrupted);
         }
+        self.unlist_replaced(&mut listing, old[0].base()..view.end_of(first + old.len() - 1))?;
+        let mut writer = self.writer.lock().unpoisoned();
         staged.rename(Stage::Cleaned, Stage::Swap)?;
         if let Err(error) = self.swap_in(&mut writer, old, staged, now_ms) {
             // Some of the old files are gone.

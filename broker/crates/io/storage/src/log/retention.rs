@@ -7,7 +7,7 @@ use barnabas_bugs::Unpoisoned;
 
 use super::producers::remove_snapshot;
 use super::view::View;
-use super::{Log, LogConfig, LogError, ReadError, Writer};
+use super::{Listing, Log, LogConfig, LogError, ReadError, Writer};
 use crate::disk::{DiskError, ReadMode, Severity};
 use crate::segment::{Segment, Walk};
 
@@ -73,24 +73,25 @@ impl Log {
             let Ok(guard) = self.cleaning.try_lock() else { return Ok(DeletedSegments::default()) };
             cleaning = Some(guard);
         }
-        let mut writer = self.writer.lock().unpoisoned();
+        let mut listing = self.listing.lock().unpoisoned();
         if cleaning.is_some() && !self.has_remote() {
+            let _writer = self.writer.lock().unpoisoned();
             self.remove_remote_file()?;
         }
-        let below_start = self.delete_while(&mut writer, now_ms, |view, index| {
+        let below_start = self.delete_while(&mut listing, now_ms, |view, index| {
             let is_below = view.end_of(index) <= view.start && index + 1 < view.segments.len();
             Ok(if is_below { RetentionDecision::Delete } else { RetentionDecision::Keep })
         })?;
         let mut result = DeletedSegments { below_start, ..DeletedSegments::default() };
         if let Some(limits) = config.local_retention.filter(|_| !config.compact) {
-            drop(writer);
+            drop(listing);
             result.uploaded = self.apply_local_retention(limits, may_roll, now_ms)?;
             return Ok(result);
         }
         self.awaits_upload.store(false, Ordering::Release);
         if config.delete && !self.has_remote() {
-            result.over_time = self.delete_over_time(&mut writer, &config, now_ms)?;
-            result.over_size = self.delete_over_size(&mut writer, &config, now_ms)?;
+            result.over_time = self.delete_over_time(&mut listing, &config, now_ms)?;
+            result.over_size = self.delete_over_size(&mut listing, &config, now_ms)?;
         }
         Ok(result)
     }
@@ -181,14 +182,14 @@ impl Log {
 
     fn delete_over_time(
         &self,
-        writer: &mut Writer,
+        listing: &mut Listing,
         config: &LogConfig,
         now_ms: i64,
     ) -> Result<usize, LogError> {
         if config.retention_ms < 0 {
             return Ok(0);
         }
-        self.delete_while(writer, now_ms, |view, index| {
+        self.delete_while(listing, now_ms, |view, index| {
             let segment = &view.segments[index];
             if segment.size() == 0 {
                 return Ok(RetentionDecision::DeleteWithNext);
@@ -200,13 +201,13 @@ impl Log {
 
     fn delete_over_size(
         &self,
-        writer: &mut Writer,
+        listing: &mut Listing,
         config: &LogConfig,
         now_ms: i64,
     ) -> Result<usize, LogError> {
         let Ok(limit) = u64::try_from(config.retention_bytes) else { return Ok(0) };
         let mut excess = self.size().saturating_sub(limit);
-        self.delete_while(writer, now_ms, |view, index| {
+        self.delete_while(listing, now_ms, |view, index| {
             let size = view.segments[index].size();
             if size == 0 {
                 return Ok(RetentionDecision::DeleteWithNext);
@@ -220,10 +221,11 @@ impl Log {
     /// Deletes the oldest segments until `decide` returns `Keep`.
     fn delete_while(
         &self,
-        writer: &mut Writer,
+        listing: &mut Listing,
         now_ms: i64,
         mut decide: impl FnMut(&View, usize) -> Result<RetentionDecision, DiskError>,
     ) -> Result<usize, LogError> {
+        let mut writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         let high_watermark = self.high_watermark();
         let mut count = 0;
@@ -241,21 +243,24 @@ impl Log {
             return Ok(0);
         }
         if count == view.segments.len() {
-            self.roll_locked(writer, view.end, now_ms)?;
+            self.roll_locked(&mut writer, view.end, now_ms)?;
         }
-        self.delete_first(writer, count, view.end_of(count - 1), now_ms)?;
+        drop(writer);
+        self.delete_first(listing, count, view.end_of(count - 1), now_ms)?;
         Ok(count)
     }
 
     /// Deletes `count` segments and advances the log start offset to at least `start`.
     pub(super) fn delete_first(
         &self,
-        writer: &mut Writer,
+        listing: &mut Listing,
         count: usize,
         start: i64,
         now_ms: i64,
     ) -> Result<(), LogError> {
         let first_kept = self.view.lock().unpoisoned().segments[count].base();
+        self.unlist_deleted(listing, first_kept, start)?;
+        let writer = &mut *self.writer.lock().unpoisoned();
         let snapshot = if writer.snapshot.is_none_or(|taken| taken < first_kept) {
             self.take_snapshot(writer)
         } else {

@@ -15,6 +15,7 @@ mod crossing;
 mod export;
 mod faults;
 mod gaps;
+mod listing;
 mod plain;
 mod producer_reset;
 mod remote;

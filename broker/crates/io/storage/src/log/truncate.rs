@@ -8,7 +8,7 @@ use barnabas_bugs::{Bug, Unpoisoned, invariant, is_seeded};
 use super::producers::{list_snapshots, remove_snapshot};
 use super::replay::replay;
 use super::view::View;
-use super::{Log, LogError, Writer, crossing};
+use super::{Listing, Log, LogError, Writer, crossing};
 use crate::disk::DiskError;
 use crate::producer::Producers;
 use crate::segment::{Segment, WalkError};
@@ -26,6 +26,7 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn truncate_to(&self, offset: i64, now_ms: i64) -> Result<bool, LogError> {
+        let mut listing = self.listing.lock().unpoisoned();
         let mut writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         if offset >= view.end {
@@ -36,7 +37,7 @@ impl Log {
         self.record_truncation();
         let first = view.segments[0].base();
         if offset < first || (offset == first && !view.has_remote()) {
-            self.start_at_locked(&mut writer, offset.min(view.start), now_ms)?;
+            self.restart_at(&mut listing, &mut writer, offset.min(view.start), now_ms)?;
             return Ok(true);
         }
         if self.local_from() == crossing::UNKNOWN {
@@ -51,6 +52,7 @@ impl Log {
         {
             return Err(LogError::OutOfRange { offset, start: view.start, end: view.end });
         }
+        self.unlist_truncated(&mut listing, last.base(), end)?;
         *self.view.lock().unpoisoned() =
             View { segments: retained, start: view.start.min(end), end };
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
@@ -94,8 +96,8 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn truncate_fully_and_start_at(&self, offset: i64, now_ms: i64) -> Result<(), LogError> {
-        self.start_at_locked(&mut self.writer.lock().unpoisoned(), offset, now_ms)?;
-        Ok(())
+        let mut listing = self.listing.lock().unpoisoned();
+        Ok(self.restart_at(&mut listing, &mut self.writer.lock().unpoisoned(), offset, now_ms)?)
     }
 
     /// Like [`Log::truncate_fully_and_start_at`] for an offset above the log end, but atomic. The
@@ -123,7 +125,7 @@ impl Log {
 
     /// Moves the start up to `offset` (DeleteRecords, or the leader's start); returns whether it
     /// moved. Segments below it are removed by the next retention run. The caller checks `offset`
-    /// against the high watermark and writes the log-start checkpoint.
+    /// against the high watermark, and makes the start durable.
     ///
     /// # Errors
     ///
@@ -146,6 +148,18 @@ impl Log {
         Ok(true)
     }
 
+    pub(super) fn restart_at(
+        &self,
+        listing: &mut Listing,
+        writer: &mut Writer,
+        offset: i64,
+        now_ms: i64,
+    ) -> Result<(), DiskError> {
+        self.unlist_truncated(listing, 0, offset)?;
+        self.start_at_locked(writer, offset, now_ms)
+    }
+
+    /// The segments must have left the list.
     pub(super) fn start_at_locked(
         &self,
         writer: &mut Writer,

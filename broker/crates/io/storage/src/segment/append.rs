@@ -65,7 +65,7 @@ impl Segment {
             end += batch.header.size() as u64;
         }
         state.recent.stamp(batches.len(), now_ms);
-        drop(state);
+        // Under the lock, so that a rebuild of the indexes sees every recorded batch.
         self.size.store(end, Ordering::Release);
         Ok(())
     }

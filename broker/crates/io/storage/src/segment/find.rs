@@ -1,6 +1,7 @@
 //! Batch lookup by offset.
 
 use std::collections::VecDeque;
+use std::fmt::Display;
 use std::io::IoSlice;
 
 use barnabas_bugs::Unpoisoned;
@@ -165,7 +166,8 @@ impl Segment {
 
     /// A position at or before the first batch that ends at or above `offset`.
     pub(crate) fn scan_from(&self, offset: i64) -> u64 {
-        self.state.lock().unpoisoned().scan_from(&self.partition_dir, self, offset)
+        // The scan reports a disk error.
+        self.scan_from_with(ReadMode::Sequential, offset).unwrap_or(0)
     }
 
     /// Offset after the last batch; the base offset of an empty segment.
@@ -217,8 +219,9 @@ impl SegmentState {
             return 0;
         }
         self.load_indexes(partition_dir, segment);
-        let position = self.offsets.position(partition_dir, offset).map_or(0, u64::from);
-        if position < segment.size() { position } else { 0 }
+        let entry = self.offsets.at_or_below(partition_dir, offset).ok().flatten();
+        let matches = |it: &_| segment.has_batch_of(ReadMode::Sequential, *it).unwrap_or(false);
+        entry.filter(matches).map_or(0, |entry| entry.position.into())
     }
 
     /// Loads both indexes, rebuilding them if corrupt. If that fails, lookups fall back to scanning
@@ -228,13 +231,26 @@ impl SegmentState {
             return;
         }
         let loaded = self.offsets.load(partition_dir).and_then(|()| self.times.load(partition_dir));
-        if let Err(error) = loaded
-            && !segment.is_deleted()
-        {
-            tracing::warn!(%error, "rebuilding the indexes of a segment");
-            if let Err(error) = self.rebuild(partition_dir, segment) {
-                tracing::warn!(%error, "failed to rebuild the indexes of a segment");
-            }
+        if let Err(error) = loaded {
+            self.rebuild_or_warn(partition_dir, segment, &error);
+        }
+    }
+
+    pub(super) fn rebuild_or_warn(
+        &mut self,
+        partition_dir: &PartitionDir,
+        segment: &Segment,
+        reason: &dyn Display,
+    ) {
+        if segment.is_deleted() {
+            return;
+        }
+        let (dir, base) = (partition_dir.dir(), segment.base);
+        tracing::warn!(dir = %dir.display(), base, %reason, "rebuilding the indexes of a segment");
+        if let Err(error) = self.rebuild(partition_dir, segment) {
+            tracing::warn!(%error, "failed to rebuild the indexes of a segment");
+            // The scan ended early, so its last batches are not those of the segment.
+            self.recent = RecentBatches::default();
         }
     }
 
@@ -259,6 +275,7 @@ impl SegmentState {
         let file = partition_dir.disk().open(&partition_dir.path(&name), OpenMode::Read)?;
         self.largest = super::MaxTimestamp::Known(None);
         self.since_entry = 0;
+        self.recent = RecentBatches::default();
         let mut walk = Walk::new(file.as_ref(), 0, segment.size());
         while let Some(placed) = walk.next()? {
             let interval = crate::config::INDEX_INTERVAL_BYTES;

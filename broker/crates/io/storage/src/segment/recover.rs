@@ -9,7 +9,7 @@ use super::{
     MaxTimestamp, PositionedBatch, RecentBatches, Segment, SegmentState, Walk, WalkError, check_crc,
 };
 use crate::config::LogConfig;
-use crate::disk::{DiskFile, FileLease};
+use crate::disk::{DiskFile, FileLease, ReadMode};
 use crate::index::{IndexError, TimeEntry};
 
 const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
@@ -35,6 +35,8 @@ pub(crate) enum RecoverError {
     /// Synced data is corrupt. Truncating it like a torn tail would lose more records.
     #[error("corruption below the recovery point, after offset {offset}: {reason} at {position}")]
     Corrupt { offset: i64, position: u64, reason: BatchError },
+    #[error("an invalid batch at offset {0}, which was durable")]
+    Incomplete(i64),
 }
 
 impl Segment {
@@ -42,10 +44,11 @@ impl Segment {
     /// incomplete or invalid batch.
     ///
     /// Data below the recovery point is trusted, so that a bad sector is never mistaken for a torn
-    /// tail.
+    /// tail. Nothing is truncated below `required_end`.
     pub(crate) fn recover(
         &self,
         recovery_point: i64,
+        required_end: i64,
         config: &LogConfig,
         visitor: &mut Visitor<'_>,
     ) -> Result<Recovered, RecoverError> {
@@ -73,6 +76,9 @@ impl Segment {
                     let offset = if reason == OUT_OF_ORDER { before } else { next };
                     if offset < recovery_point {
                         return Err(RecoverError::Corrupt { offset, position, reason });
+                    }
+                    if next < required_end {
+                        return Err(RecoverError::Incomplete(next));
                     }
                     break;
                 }
@@ -141,7 +147,11 @@ impl SegmentState {
         // Apache Kafka zero-fills its active index. Only the batches distinguish that from a real
         // timestamp of 0.
         let zeros = TimeEntry { timestamp: 0, offset: segment.base };
-        if position >= segment.size() || self.times.last() == Some(zeros) {
+        let is_wrong = match last {
+            Some(last) => !segment.has_batch_of(ReadMode::Sequential, last)?,
+            None => segment.size() == 0,
+        };
+        if is_wrong || self.times.last() == Some(zeros) {
             self.offsets.entries.reset(partition_dir)?;
             self.times.entries.reset(partition_dir)?;
             self.largest = MaxTimestamp::Known(None);

@@ -6,9 +6,9 @@ use std::sync::{Arc, MutexGuard};
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Segment, SegmentState, Suffix, file_name};
+use super::{Segment, SegmentState, Suffix, Walk, WalkError, file_name};
 use crate::disk::{DiskError, DiskFile, OpenMode, PartitionDir, ReadMode};
-use crate::index::{AbortedTxn, IndexError};
+use crate::index::{AbortedTxn, IndexError, OffsetEntry};
 
 impl Segment {
     /// Locks the state. [`ReadMode::Cached`] does not wait for a holder that is writing an index.
@@ -80,13 +80,62 @@ impl Segment {
         Ok(search(&mut state, &self.partition_dir).ok())
     }
 
-    /// Like [`Segment::scan_from`], in the given mode.
+    /// Like [`Segment::scan_from`], in the given mode. Rebuilds an index that contradicts the log.
     pub(super) fn scan_from_with(&self, mode: ReadMode, offset: i64) -> Result<u64, DiskError> {
         if self.state_with(mode)?.offsets.entries.is_known_empty() {
             return Ok(0);
         }
-        let found = self.search_sorted(mode, |state, dir| state.offsets.position(dir, offset))?;
-        Ok(found.map(u64::from).filter(|position| *position < self.size()).unwrap_or(0))
+        let lookup = |offset| {
+            self.search_sorted(mode, |state, dir| state.offsets.at_or_below(dir, offset))
+                .map(Option::flatten)
+        };
+        let Some(entry) = lookup(offset)? else { return Ok(0) };
+        if self.has_batch_of(mode, entry)? {
+            return Ok(entry.position.into());
+        }
+        if mode == ReadMode::Cached {
+            return Err(DiskError::cache_miss());
+        }
+        let from = match lookup(entry.offset - 1)? {
+            Some(earlier) if self.has_batch_of(mode, earlier)? => earlier.position.into(),
+            _ => 0,
+        };
+        // If the batch is damaged instead, a rebuild would lose the entries of all later ones.
+        if self.is_intact_around(from, entry.position.into())? {
+            let reason = "an entry of the offset index does not match its batch";
+            self.state.lock().unpoisoned().rebuild_or_warn(&self.partition_dir, self, &reason);
+        }
+        Ok(from)
+    }
+
+    /// Whether the headers are valid and in order from `from` to the first batch after `position`.
+    fn is_intact_around(&self, from: u64, position: u64) -> Result<bool, DiskError> {
+        let file = self.file()?;
+        let (mut walk, mut next) = (Walk::new(file.as_ref(), from, self.size()), self.base);
+        loop {
+            match walk.next() {
+                Ok(Some(placed)) if placed.header.base_offset < next => return Ok(false),
+                Ok(Some(placed)) if placed.position <= position => {
+                    next = placed.header.next_offset();
+                }
+                Ok(_) => return Ok(true),
+                Err(WalkError::Invalid { .. }) => return Ok(false),
+                Err(WalkError::Disk(error)) => return Err(error),
+            }
+        }
+    }
+
+    /// Whether a batch starts at the entry's position, no later than its offset. Apache Kafka
+    /// indexes the last offset of an append at the position of its first batch.
+    pub(super) fn has_batch_of(
+        &self,
+        mode: ReadMode,
+        entry: OffsetEntry,
+    ) -> Result<bool, DiskError> {
+        let file = self.file_with(mode)?;
+        let mut walk = Walk::new(file.as_ref(), entry.position.into(), self.size()).with_mode(mode);
+        let batch = walk.next_valid()?;
+        Ok(batch.is_some_and(|it| (self.base..=entry.offset).contains(&it.header.base_offset)))
     }
 
     /// An offset above those of all batches that start below `position`, if one is indexed.

@@ -143,7 +143,10 @@ impl Segment {
     ) -> Result<Option<TimestampMatch>, WalkError> {
         let mode = ReadMode::Exact;
         let below = self.search_sorted(mode, |state, dir| state.times.below(dir, timestamp))?;
-        let older = below.flatten().map_or(self.base, |entry| entry.offset);
+        let older = match below.flatten() {
+            Some(entry) if self.has_timestamp_of(entry)? => entry.offset,
+            _ => self.base,
+        };
         let Some(first) = self.find_with(mode, older.max(start))? else { return Ok(None) };
         let file = self.file()?;
         let mut walk = Walk::new(file.as_ref(), first.position, self.size());
@@ -156,6 +159,13 @@ impl Segment {
             }
         }
         Ok(None)
+    }
+
+    /// Whether the batch with the entry's offset has its timestamp.
+    fn has_timestamp_of(&self, entry: TimeEntry) -> Result<bool, WalkError> {
+        let Some(batch) = self.find_with(ReadMode::Exact, entry.offset)? else { return Ok(false) };
+        let placed = Walk::new(self.file()?.as_ref(), batch.position, self.size()).next()?;
+        Ok(placed.is_some_and(|placed| placed.header.max_timestamp == entry.timestamp))
     }
 }
 

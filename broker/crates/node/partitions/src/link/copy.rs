@@ -8,8 +8,7 @@ use std::sync::MutexGuard;
 use barnabas_metadata::link::TopicAccess;
 use barnabas_records::message::Frame;
 use barnabas_records::{BatchHeader, HEADER_LEN};
-use barnabas_runtime::{Clock, Unpoisoned, machine};
-use barnabas_storage::directory::OffsetCheckpoint;
+use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{AppendError, AppendInfo};
 use bytes::Bytes;
 
@@ -199,30 +198,10 @@ impl Replica {
     }
 
     /// The base offset of `records`, if the log is empty and starts above it.
-    pub(crate) fn straddled_base(&self, records: &[u8]) -> Option<i64> {
+    fn straddled_base(&self, records: &[u8]) -> Option<i64> {
         let base_offset = BatchHeader::parse(records).ok()?.base_offset;
         let end = self.log.end_offset();
         ((0..end).contains(&base_offset) && self.log.start_offset() == end).then_some(base_offset)
-    }
-
-    /// Durably sets the start of a copy whose first batch begins below it. No segment shows such a
-    /// start, so a crash would expose records that the source has deleted. Blocks on the disk.
-    pub(crate) fn checkpoint_copy_start(&self, start: i64) -> Result<(), PartitionError> {
-        let (dir, partition) = (self.dir(), self.log.partition());
-        let (checkpoints, kind) = (&dir.checkpoints, OffsetCheckpoint::LogStart);
-        let store = || -> Result<(), PartitionError> {
-            loop {
-                // Keeps a periodic checkpoint from storing the offsets that it collected earlier.
-                checkpoints.lower(kind, partition, start)?;
-                let entry = std::iter::once((partition.clone(), Some(start)));
-                checkpoints.store(checkpoints.begin(), kind, entry)?;
-                // A concurrent change of another partition discards the entry.
-                if checkpoints.offsets_for(partition).log_start == start {
-                    return Ok(());
-                }
-            }
-        };
-        machine::wait_for_disk(store).inspect_err(|error| self.handle_error(error))
     }
 
     /// Stores records in an empty log that starts inside their first batch, and keeps that start.
@@ -235,7 +214,6 @@ impl Replica {
     ) -> Result<Option<AppendInfo>, PartitionError> {
         let start = self.log.start_offset();
         self.before_truncation(base_offset)?;
-        self.checkpoint_copy_start(start)?;
         // The log restarts at `base_offset`, so it briefly ends below the high watermark.
         let mut core = self.lock_and_notify();
         let stored = self.store(records, leader_epoch, clock);
@@ -244,8 +222,6 @@ impl Replica {
         drop(core);
         let moved = self.log.increment_start_offset(start).map(drop);
         self.after_truncation(moved.map_err(PartitionError::from))?;
-        // A periodic checkpoint may have seen the log without its start.
-        self.checkpoint_copy_start(start)?;
         stored
     }
 }

@@ -19,8 +19,9 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
         return;
     }
     for replica in logs.iter().filter(|replica| !replica.log.is_deleted()) {
-        let synced = replica.log.flush_all().and_then(|()| replica.log.release());
-        match synced {
+        let log = &replica.log;
+        let synced = log.flush_all().and_then(|()| log.store_list_unless_full());
+        match synced.and_then(|()| log.release()) {
             Ok(()) => replica.synced(partitions.clock().monotonic_ms()),
             // Deleted meanwhile.
             Err(_) if replica.log.is_deleted() => {}

@@ -12,7 +12,7 @@ use barnabas_wire::Uuid;
 pub(super) enum Loss {
     #[error("the partition directory is missing")]
     Directory,
-    #[error("the segment with base offset {0} is missing")]
+    #[error("the segment with base offset {0} is missing or too short")]
     Segment(i64),
     #[error("the log ends at offset {end}, but was synced up to {synced}")]
     End { end: i64, synced: i64 },

@@ -15,7 +15,7 @@ use barnabas_replication::{
 };
 use barnabas_runtime::machine;
 use barnabas_storage::directory::{OffsetCheckpoint, PartitionMetadata, TopicPartition};
-use barnabas_storage::{Disk, DiskError, Log, LogError, OpenOptions, ScannedDir};
+use barnabas_storage::{Disk, DiskError, Log, LogError, Marker, OpenOptions, ScannedDir};
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
@@ -438,20 +438,24 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     }
     job.dir.remove_shutdown_marker()?;
     let dir = job.dir.path_of(&job.partition);
-    let found = prepare_dir(job, &dir)?;
+    let mut found = prepare_dir(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
     if found.is_none() {
         checkpoints.remove_durably(&job.partition)?;
     }
     let checkpointed = checkpoints.offsets_for(&job.partition);
+    let listed = found.as_ref().map_or(0, ScannedDir::synced_offset);
+    let synced = checkpointed.recovery_point.max(listed);
     let was_closed = found.is_some() && job.found.as_ref().is_some_and(|claim| !claim.is_copy);
     let options = OpenOptions {
         dir,
         partition: job.partition.clone(),
         topic_id: Some(job.key.topic),
         config: (*job.settings.log).clone(),
+        marker: Some(Marker::from_random(machine::random())),
         log_start_offset: checkpointed.log_start,
-        recovery_point: checkpointed.durable(),
+        recovery_point: checkpointed.durable().max(listed),
+        required_end: if job.loss_action == LossAction::Wait { synced } else { 0 },
         is_never_compacted: false,
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
@@ -459,11 +463,11 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     // Without a checkpoint, a recovery by 0.3.0 would mistake compaction gaps for lost records.
     let needs_checkpoint =
         !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
+    let (disk, recovery_point) = (&job.dir.disk, options.recovery_point);
     let is_strict = options.clean_shutdown || job.is_reported;
     if was_closed
-        && let Some(scanned) = &found
-        && let Some(base) =
-            Log::missing_segment(job.dir.disk.as_ref(), &options, scanned, is_strict)?
+        && let Some(scanned) = &mut found
+        && let Some(base) = Log::missing_segment(disk.as_ref(), &options, scanned, is_strict)?
     {
         check_loss_allowed(job, Loss::Segment(base))?;
         if job.loss_action == LossAction::Replicate {
@@ -471,21 +475,26 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
             remove(job, &options.dir)?;
             return open_log(&OpenJob { found: None, is_missing: false, ..job.clone() });
         }
+        Log::keep_start(disk, &options, scanned, base)?;
     }
-    let log = match &found {
-        Some(scanned) => Log::open_scanned(&job.dir.disk, options, scanned)?,
-        None => Log::open(&job.dir.disk, options)?,
+    let opened = match &found {
+        Some(scanned) => Log::open_scanned(disk, options, scanned),
+        None => Log::open(disk, options),
     };
-    // Share one copy between the logs.
-    log.set_config(Arc::clone(&job.settings.log));
-    let (end, synced) = (log.end_offset(), checkpointed.recovery_point);
-    if synced > end {
+    let log = opened.map_err(|error| match error {
         // A crash between a truncation and its checkpoint looks the same. It happens to followers
         // only, which lose nothing by being reported.
+        LogError::Incomplete(end) => OpenError::from(Loss::End { end, synced }),
+        error => error.into(),
+    })?;
+    // Share one copy between the logs.
+    log.set_config(Arc::clone(&job.settings.log));
+    let end = log.end_offset();
+    if synced > end {
         check_loss_allowed(job, Loss::End { end, synced })?;
         checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
     }
-    if needs_checkpoint && log.recovery_point() > checkpointed.durable() {
+    if needs_checkpoint && log.recovery_point() > recovery_point {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;

@@ -28,6 +28,7 @@ fn open(disk: &SimDisk) -> Result<Log, LogError> {
     options.config.segment_bytes = 600;
     options.config.file_delete_delay_ms = 0;
     options.clean_shutdown = false;
+    options.marker = Some(crate::Marker::from_random(0));
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
     Log::open(&disk, options)
 }
@@ -82,6 +83,7 @@ fn append_some(log: &Log, rng: &mut Rng, model: &mut Model, now_ms: i64) -> bool
 }
 
 fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
+    assert_eq!(super::listing::missing(disk), None, "{context}");
     let log = open(disk).unwrap_or_else(|error| panic!("{context}: {error}"));
     let end = log.end_offset();
     let at_least = if kind == CrashKind::Kill { model.end } else { model.durable };

@@ -84,6 +84,7 @@ fn crash(seed: u64, operation: u64) -> (SimDisk, Model) {
 }
 
 fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
+    assert_eq!(super::listing::missing(disk), None, "{context}");
     let log = reopen(disk).unwrap_or_else(|error| panic!("{context}: {error}"));
     let (start, end) = (log.start_offset(), log.end_offset());
     let mut written = model.batches.clone();

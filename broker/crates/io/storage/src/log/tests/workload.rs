@@ -131,6 +131,7 @@ pub(super) fn reopen(disk: &SimDisk) -> Result<Log, LogError> {
     let mut options = options(LOG_DIR);
     options.config = small_segments();
     options.clean_shutdown = false;
+    options.marker = Some(crate::Marker::from_random(disk.operations()));
     options.recovery_point = load(OffsetCheckpoint::RecoveryPoint)?;
     options.log_start_offset = load(OffsetCheckpoint::LogStart)?;
     let disk: Arc<dyn Disk> = Arc::new(disk.clone());
@@ -156,11 +157,7 @@ impl Run {
             WorkloadStep::Flush => self.flush(),
             WorkloadStep::Roll => self.log.roll(self.now_ms).is_ok(),
             WorkloadStep::Checkpoint => self.checkpoint(),
-            WorkloadStep::Retention => {
-                let applied = self.log.apply_retention(self.now_ms).is_ok();
-                self.model.start_max = self.model.start_max.max(self.log.start_offset());
-                applied
-            }
+            WorkloadStep::Retention => self.apply_retention(),
             WorkloadStep::DeleteRecords { percent } => self.delete_records(percent),
             WorkloadStep::RemoveDeleted => self.log.remove_deleted(self.now_ms).is_ok(),
             WorkloadStep::Release => self.log.release().is_ok(),
@@ -236,7 +233,19 @@ impl Run {
         if flushed {
             self.model.durable = self.model.end;
         }
-        flushed
+        flushed && self.log.store_list().is_ok()
+    }
+
+    fn apply_retention(&mut self) -> bool {
+        // Recovery completes a deletion that the segment list has announced.
+        let mut left = self.log.size();
+        for segment in self.log.segments() {
+            left -= segment.size;
+            if left.cast_signed() >= small_segments().retention_bytes {
+                self.model.start_max = self.model.start_max.max(segment.end_offset);
+            }
+        }
+        self.log.apply_retention(self.now_ms).is_ok()
     }
 
     fn checkpoint(&self) -> bool {

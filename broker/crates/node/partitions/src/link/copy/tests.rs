@@ -1,4 +1,3 @@
-use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
@@ -86,10 +85,10 @@ impl Target {
         sealed.unwrap().map(|it| (it.offset, it.aborted_transactions))
     }
 
-    fn start_after_crash(&self) -> i64 {
-        let disk = self.disk.restart(CrashKind::Kill, 0);
-        let starts = OffsetCheckpoint::LogStart.load(&disk, Path::new(fixture::DIR)).unwrap();
-        starts.get(self.replica.log.partition()).copied().unwrap_or(0)
+    async fn start_after_crash(&self) -> i64 {
+        let partitions = fixture::start(&self.disk.restart(CrashKind::Kill, 0), Vec::new());
+        fixture::apply(&partitions, DIR_ID, &[1]).await;
+        partitions.get(&KEY).unwrap().log.start_offset()
     }
 
     fn produce(&self) -> Result<i64, ErrorCode> {
@@ -251,7 +250,7 @@ async fn start_inside_first_batch_survives_crash() {
     let leader = Target::new(&[1]).await;
     leader.skip_to(11);
     leader.copy(&[batch(10, 3, false)]).unwrap();
-    assert_eq!(leader.start_after_crash(), 11);
+    assert_eq!(leader.start_after_crash().await, 11);
 
     let follower = Target::new(&[2, 1]).await;
     follower.replica.truncate_fully(11, follower.clock()).unwrap();
@@ -265,7 +264,7 @@ async fn start_inside_first_batch_survives_crash() {
         removal_bound: -1,
     };
     follower.replica.append_replicated(&sent, follower.clock()).unwrap();
-    assert_eq!(follower.start_after_crash(), 11);
+    assert_eq!(follower.start_after_crash().await, 11);
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@ use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
 use barnabas_metadata::record::{
-    ClearElrRecord, ControllerFeature, MetadataRecord, RegisterControllerRecord,
+    ClearElrRecord, ControllerFeature, FeatureLevelRecord, MetadataRecord, RegisterControllerRecord,
 };
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, write_atomically};
@@ -11,7 +11,7 @@ use barnabas_wire::Uuid;
 use futures::FutureExt;
 
 use crate::Partitions;
-use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_records, apply_with, start};
+use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_records, apply_with, record, start};
 
 const SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
 
@@ -128,6 +128,38 @@ async fn does_not_repeat_recovery_of_incomplete_log() {
     disk.heal();
     apply(&partitions, Uuid::LOST_DIR, &[2]).await;
     assert!(partitions.get(&KEY).is_some());
+}
+
+/// The disk after a clean shutdown, with one record in each of the segments 0, 1 and 2.
+async fn stopped_with_segments() -> SimDisk {
+    let disk = SimDisk::new(0);
+    let partitions = start(&disk, Vec::new());
+    partitions.set_started();
+    apply(&partitions, DIR_ID, &[1]).await;
+    let replica = partitions.get(&KEY).unwrap();
+    for _ in 0..3 {
+        replica.produce(&record(), true, true, partitions.clock().as_ref()).unwrap();
+        replica.roll(0).unwrap();
+    }
+    partitions.close(5).await.unwrap();
+    disk.restart(CrashKind::Kill, 0)
+}
+
+#[tokio::test]
+async fn missing_first_segment_is_a_loss_and_never_raises_log_start() {
+    let disk = stopped_with_segments().await;
+    for suffix in ["log", "index", "timeindex"] {
+        disk.remove_file(&Path::new(DIR).join(format!("t-0/{:020}.{suffix}", 0))).unwrap();
+    }
+    let partitions = start(&disk, Vec::new());
+    partitions.set_started();
+    apply(&partitions, DIR_ID, &[1]).await;
+    assert_eq!(reported(&partitions), Some(Uuid::LOST_DIR));
+    // Older metadata cannot report a loss, so the log opens as it is.
+    let old = FeatureLevelRecord { name: "metadata.version".into(), feature_level: 14 };
+    apply_records(&partitions, DIR_ID, &[1], &[old.into()]).await;
+    let log = &partitions.get(&KEY).unwrap().log;
+    assert_eq!((log.start_offset(), log.end_offset()), (0, 3));
 }
 
 #[tokio::test]
