@@ -9,6 +9,7 @@ pub mod status;
 mod tests;
 mod validation;
 
+pub use crate::image::SCHEMAS_TOPIC;
 pub use crate::link_state::{
     CopyGaps, Cutover, CutoverKind, DesiredState, Link, LinkDefinition, LinkPhase, LinkState,
     LinkedTopic, Problem, Reason, SealForm, Selection, TopicAccess, producer_id_floor_record,
@@ -20,7 +21,7 @@ pub use peer::{
 pub use request::{
     LinkRequest, LinkResponse, LinkStep, MAX_CHANGES, NewTopic, TopicChange, TopicStep,
 };
-pub use selection::{COMPACTION_VERIFIED, SCHEMAS_TOPIC, glob_matches, schemas_topic_configs};
+pub use selection::{COMPACTION_VERIFIED, glob_matches, schemas_topic_configs};
 pub use status::{LinkStatus, LinkWarning, PartitionStatus, TopicStatus};
 pub use validation::validate_name;
 

@@ -60,6 +60,11 @@ pub use topic_config::{
 pub use validator::Validator;
 pub use value::{ConfigType, Value, repeated_items};
 
+/// The topic config that opts out of durable acknowledgements.
+pub const DURABLE_ACKS: &str = "barnabas.durable.acks";
+/// The broker default of [`DURABLE_ACKS`].
+pub const LOG_DURABLE_ACKS: &str = "barnabas.log.durable.acks";
+
 /// The parameters of an OIDC authorization request that the console sets itself or cannot honor.
 pub const OIDC_RESERVED_PARAMETERS: [&str; 12] = [
     "client_id",

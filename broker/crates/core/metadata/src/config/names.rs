@@ -1,8 +1,11 @@
 //! Config synonyms.
 
+use super::{DURABLE_ACKS, LOG_DURABLE_ACKS};
+
 /// The broker synonyms of each topic config, in order of precedence, with unit conversion factors
 /// (Kafka: `ServerTopicConfigSynonyms`).
 pub(super) const TOPIC_SYNONYMS: &[(&str, &[(&str, i64)])] = &[
+    (DURABLE_ACKS, &[(LOG_DURABLE_ACKS, 1)]),
     ("cleanup.policy", &[("log.cleanup.policy", 1)]),
     ("compression.gzip.level", &[("compression.gzip.level", 1)]),
     ("compression.lz4.level", &[("compression.lz4.level", 1)]),

@@ -41,9 +41,9 @@ impl Broker {
 
 #[test]
 fn defines_each_kafka_config_once() {
-    // Topic: 37 + 1 internal + 5 of Barnabas. Broker: 379 + 3 dynamic throttles + 2 of the standard
-    // authorizer + 76 of Barnabas. Group: 27. Client metrics: 3.
-    for (scope, count) in SCOPES.into_iter().zip([43, 460, 27, 3]) {
+    // Topic: 37 + 1 internal + 6 of Barnabas. Broker: 379 + 3 dynamic throttles + 2 of the standard
+    // authorizer + 77 of Barnabas. Group: 27. Client metrics: 3.
+    for (scope, count) in SCOPES.into_iter().zip([44, 461, 27, 3]) {
         let names: BTreeSet<_> = definitions(scope).map(|definition| definition.name).collect();
         assert_eq!(names.len(), count, "{scope:?}");
         assert_eq!(definitions(scope).count(), count, "{scope:?}");
@@ -60,6 +60,36 @@ fn schema_validation_is_off_and_hidden_unless_set() {
     let expected = SchemaValidation { key: None, value, is_enforced: true };
     assert_eq!(broker.topic(&overrides).schema_validation, Some(expected));
     assert_eq!(broker.described(&overrides, name).source, ConfigSource::Topic);
+}
+
+#[test]
+fn topics_are_durable_unless_they_opt_out() {
+    let mut broker = Broker::default();
+    assert!(broker.topic(&[]).is_durable("t"));
+    assert!(!broker.topic(&[(DURABLE_ACKS, "false")]).is_durable("t"));
+    broker.file = map(&[(LOG_DURABLE_ACKS, "false")]);
+    assert!(!broker.topic(&[]).is_durable("t"));
+    assert!(!broker.topic(&[("flush.messages", "2")]).is_durable("t"));
+    assert!(broker.topic(&[(DURABLE_ACKS, "true")]).is_durable("t"));
+    broker.default_broker = map(&[(LOG_DURABLE_ACKS, "true")]);
+    assert!(broker.topic(&[]).is_durable("t"));
+}
+
+#[test]
+fn opt_out_spares_internal_topics_and_flush_messages_1() {
+    let (broker, opt_out) = (Broker::default(), (DURABLE_ACKS, "false"));
+    for topic in ["__consumer_offsets", "__share_group_state", "__transaction_state", "_schemas"] {
+        assert!(broker.topic(&[opt_out]).is_durable(topic), "{topic}");
+    }
+    assert!(broker.topic(&[opt_out, ("flush.messages", "1")]).is_durable("t"));
+}
+
+#[test]
+fn opt_out_is_hidden_unless_topic_sets_it() {
+    let broker = Broker { file: map(&[(LOG_DURABLE_ACKS, "false")]), ..Broker::default() };
+    assert!(describe_topic(&map(&[]), broker.layers()).iter().all(|it| it.name != DURABLE_ACKS));
+    let described = broker.described(&[(DURABLE_ACKS, "false")], DURABLE_ACKS);
+    assert_eq!(described.source, ConfigSource::Topic);
 }
 
 #[test]

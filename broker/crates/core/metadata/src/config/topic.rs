@@ -1,9 +1,20 @@
 //! Topic configs.
 
 use super::define::{def, null, reason};
-use super::{ConfigDef, ConfigType, Validator};
+use super::{ConfigDef, ConfigType, DURABLE_ACKS, Validator};
 
 pub(super) const DEFINITIONS: &[ConfigDef] = &[
+    // Described only if set, so that tools can copy a topic's full configuration to Apache Kafka.
+    def(
+        DURABLE_ACKS,
+        ConfigType::Boolean,
+        "true",
+        "Barnabas only. Whether `acks=all` waits until the records are on disk. With `false`, the \
+         log is synced every second, and a power loss can lose acknowledged records. \
+         Transactional batches, the internal topics and `_schemas` are always durable.",
+    )
+    .per_resource()
+    .internal(),
     def(
         "cleanup.policy",
         ConfigType::List,

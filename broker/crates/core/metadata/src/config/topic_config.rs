@@ -1,10 +1,10 @@
 //! A topic's effective configs, typed, for the data path.
 
-use crate::image::ResourceConfigs;
+use crate::image::{ResourceConfigs, SCHEMAS_TOPIC, is_internal};
 
 use super::registry::definition;
 use super::scope::Scope;
-use super::{ConfigError, Layers, SchemaValidation, Value};
+use super::{ConfigError, DURABLE_ACKS, Layers, SchemaValidation, Value};
 
 /// The effective configs of one topic: its overrides over the broker's (Kafka: `LogConfig`).
 #[derive(Clone, Debug, PartialEq)]
@@ -15,6 +15,8 @@ pub struct TopicConfig {
     pub compression: Option<Compression>,
     /// `delete.retention.ms`: tombstone retention in a compacted log.
     pub delete_retention_ms: i64,
+    /// `barnabas.durable.acks`. [`Self::is_durable`] adds the cases that override it.
+    pub durable_acks: bool,
     /// `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
     /// `flush.messages`; `i64::MAX` = never by count.
@@ -155,6 +157,7 @@ impl TopicConfig {
             cleanup_policy: source.cleanup_policy(),
             compression: source.compression(),
             delete_retention_ms: source.long("delete.retention.ms"),
+            durable_acks: source.boolean(DURABLE_ACKS),
             file_delete_delay_ms: source.long("file.delete.delay.ms"),
             flush_messages: source.long("flush.messages"),
             flush_ms: source.long("flush.ms"),
@@ -181,6 +184,15 @@ impl TopicConfig {
             leader_throttled: source.throttled("leader.replication.throttled.replicas"),
             follower_throttled: source.throttled("follower.replication.throttled.replicas"),
         }
+    }
+
+    /// Whether the records of `topic` are on disk before they are committed.
+    #[must_use]
+    pub fn is_durable(&self, topic: &str) -> bool {
+        self.durable_acks
+            || self.flush_messages == 1
+            || is_internal(topic)
+            || topic == SCHEMAS_TOPIC
     }
 
     /// Whether closed segments are uploaded, and local retention applies.

@@ -188,6 +188,9 @@ impl TopicsImage {
     }
 }
 
+/// The Schema Registry's topic.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
+
 /// Internal topics (`Topic.isInternal`).
 const INTERNAL: [&str; 3] = ["__consumer_offsets", "__share_group_state", "__transaction_state"];
 

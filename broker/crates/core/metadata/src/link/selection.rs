@@ -1,11 +1,9 @@
 //! Which topics and groups a link copies.
 
 use crate::METADATA_TOPIC;
-use crate::image::is_internal;
+use crate::image::{SCHEMAS_TOPIC, is_internal};
 use crate::link_state::{LinkDefinition, LinkedTopic, Selection};
 
-/// The Schema Registry's topic, which needs a link of its own.
-pub const SCHEMAS_TOPIC: &str = "_schemas";
 /// The approval of a first copy that may lack tombstones or markers.
 pub const COMPACTION_VERIFIED: &str = "compaction=verified";
 /// Apache Kafka's tiered storage state, which its brokers do not list as internal.

@@ -2,8 +2,9 @@
 
 use std::net::Ipv6Addr;
 
-use super::selection::{COMPACTION_VERIFIED, SCHEMAS_TOPIC, is_cluster_state};
+use super::selection::{COMPACTION_VERIFIED, is_cluster_state};
 use crate::config::{self, AlterOp, Scope};
+use crate::image::SCHEMAS_TOPIC;
 use crate::link_state::LinkDefinition;
 
 /// The longest name of a Kubernetes resource.

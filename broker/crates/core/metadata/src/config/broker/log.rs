@@ -1,9 +1,18 @@
 //! Logs: segments, retention, flushing, producer state.
 
 use crate::config::define::{def, null, reason};
-use crate::config::{ConfigDef, ConfigType, Validator};
+use crate::config::{ConfigDef, ConfigType, LOG_DURABLE_ACKS, Validator};
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
+    def(
+        LOG_DURABLE_ACKS,
+        ConfigType::Boolean,
+        "true",
+        "Default of the topic config `barnabas.durable.acks`: whether `acks=all` waits until the \
+         records are on disk. Not a config of Apache Kafka.",
+    )
+    .cluster_wide()
+    .internal(),
     def("compression.gzip.level", ConfigType::Int, "-1", "Level for `compression.type=gzip`.")
         .check(Validator::RangeOrDefault { min: 1, max: 9 })
         .cluster_wide(),
