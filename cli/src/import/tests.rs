@@ -69,6 +69,7 @@ fn shop() -> Inventory {
         ("min.insync.replicas", "2"),
         ("message.format.version", "2.8"),
         ("remote.storage.enable", "true"),
+        ("barnabas.durable.acks", "false"),
         ("leader.replication.throttled.replicas", "0:1"),
     ]);
     let news = configs(&[("min.insync.replicas", "2"), ("segment.bytes", "1024")]);
@@ -156,6 +157,7 @@ fn prints_example_and_notes_what_it_omits() {
         "message.format.version",
         "remote.storage.enable",
         "throttled.replicas",
+        "opt out of durable acknowledgements",
         "Old_News: config.min.insync.replicas",
         "segment.bytes",
         "_schemas",

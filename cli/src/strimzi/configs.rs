@@ -1,6 +1,7 @@
 //! Converts broker and topic configs. No I/O.
 
 use barnabas_crds::config::definition::ValueType;
+use barnabas_metadata::config::{DURABLE_ACKS, LOG_DURABLE_ACKS};
 use serde_json::{Map, Value, json};
 
 use super::numbers::quoted_integer;
@@ -87,6 +88,9 @@ pub(super) fn integer(value: &Value) -> Option<i64> {
 
 /// Explains why `value` is not supported for a known config, or returns `None` if it is.
 fn rejection(name: &str, kind: ValueType, value: &Value) -> Option<String> {
+    if [DURABLE_ACKS, LOG_DURABLE_ACKS].contains(&name) {
+        return Some("left out: set it yourself to opt out of durable acknowledgements".to_owned());
+    }
     let is_segment = ["segment.bytes", "log.segment.bytes"].contains(&name);
     if is_segment && integer(value).is_some_and(|bytes| bytes < SEGMENT_MIN) {
         return Some(format!("left out: must be at least {SEGMENT_MIN}"));

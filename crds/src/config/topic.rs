@@ -12,6 +12,7 @@ const SUBJECT_STRATEGIES: &[&str] =
 
 /// All supported topic configs, sorted by name.
 pub const CONFIGS: &[(&str, ValueType)] = &[
+    ("barnabas.durable.acks", Boolean),
     ("cleanup.policy", OneOf(CLEANUP_POLICIES)),
     ("compression.gzip.level", IntegerOrDefault(1, 9)),
     ("compression.lz4.level", Integer(1, 17)),

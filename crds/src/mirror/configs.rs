@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 /// The configs that [`shortfalls`] compares.
 pub const RETENTION: [&str; 3] = [POLICY, LIMITS[0], LIMITS[1]];
 /// The overrides that can be copied unchanged. Others depend on the source cluster or its vendor,
-/// were removed or restricted in Kafka 4, or would reject or restamp old records.
+/// were removed or restricted in Kafka 4, or would reject or restamp old records. The opt-out from
+/// durable acknowledgements is a decision for each cluster.
 pub const PORTABLE: [&str; 27] = [
     POLICY,
     "compression.gzip.level",
@@ -176,6 +177,13 @@ mod tests {
         assert_eq!(portable("segment.bytes", "100000").unwrap(), "1048576");
         assert_eq!(portable("segment.ms", "5").unwrap(), "5");
         assert_eq!(portable("value.schema.validation", "id").unwrap(), "id");
+    }
+
+    #[test]
+    fn never_copies_opt_out_from_durability() {
+        let source = parsed("barnabas.durable.acks=false");
+        assert_eq!(portable("barnabas.durable.acks", "false"), None);
+        assert_eq!(needed(&source, &TopicConfigs::new()), TopicConfigs::new());
     }
 
     #[test]

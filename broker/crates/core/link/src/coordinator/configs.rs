@@ -135,3 +135,15 @@ fn keeps_less(key: &str, old: &Value, new: &Value) -> bool {
         _ => false,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::config::DURABLE_ACKS;
+
+    use super::*;
+
+    #[test]
+    fn never_copies_opt_out_from_durability() {
+        assert!(copied_keys().all(|key| key != DURABLE_ACKS));
+    }
+}
