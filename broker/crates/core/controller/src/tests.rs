@@ -253,6 +253,7 @@ pub(crate) fn registration(id: i32, incarnation: u8) -> BrokerRegistrationReques
             feature("transaction.version", 2),
             feature("barnabas.format.version", 1),
             feature("barnabas.extensions.version", 2),
+            feature("barnabas.release", 6),
         ],
         rack: Some(format!("rack-{id}")),
         is_migrating_zk_broker: false,

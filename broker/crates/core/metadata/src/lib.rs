@@ -12,6 +12,7 @@ pub mod live;
 pub mod mixed;
 pub mod quota;
 pub mod record;
+mod release;
 pub mod reserved;
 pub mod restore;
 pub mod tenant;
@@ -23,6 +24,7 @@ pub use image::Image;
 pub use link_state::EXTENSIONS_LINKS_V2;
 pub use live::LiveConfig;
 pub use record::MetadataRecord;
+pub use release::Release;
 pub use reserved::{EXTENSIONS_FEATURE, NodeSoftware};
 
 /// The topic of the metadata log.

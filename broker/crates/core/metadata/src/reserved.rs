@@ -10,6 +10,8 @@ use crate::record::{ConfigRecord, MetadataRecord};
 pub(crate) const FORMAT_FEATURE: &str = "barnabas.format.version";
 /// The feature that gates what Apache Kafka and earlier releases would not enforce.
 pub const EXTENSIONS_FEATURE: &str = "barnabas.extensions.version";
+/// The feature whose highest level in a registration is the node's release. Never finalized.
+pub(crate) const RELEASE_FEATURE: &str = "barnabas.release";
 
 /// The config resource type of a tenant.
 pub const TENANT_RESOURCE: i8 = 64;

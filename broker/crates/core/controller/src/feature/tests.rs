@@ -140,3 +140,11 @@ fn reports_misspelled_feature() {
     let response = Cluster::new(1).controller.update_features(&request).response;
     assert!(response.error_message.unwrap().ends_with("there is no such feature"));
 }
+
+#[test]
+fn release_is_announced_but_cannot_be_finalized() {
+    let mut cluster = Cluster::new(1);
+    assert_eq!(cluster.broker(0).release(), Some(barnabas_metadata::Release::V0_6));
+    let error_code = update(&mut cluster, &[("barnabas.release", 6, UPGRADE)], false);
+    assert_eq!(error_code, ErrorCode::INVALID_UPDATE_VERSION);
+}

@@ -9,6 +9,7 @@ use crate::record::{
     BrokerEndpoint, BrokerFeature, BrokerRegistrationChangeRecord, MetadataRecord,
     RegisterBrokerRecord, RegisterControllerRecord, UnregisterBrokerRecord,
 };
+use crate::release::Release;
 use crate::reserved::NodeSoftware;
 
 use super::ReplayError;
@@ -59,6 +60,13 @@ impl ControllerImage {
     #[must_use]
     pub fn software(&self) -> NodeSoftware {
         NodeSoftware::of(self.registration.features.iter().map(|it| &it.name))
+    }
+
+    /// The controller's release; `None` before Barnabas 0.6.0 and for Apache Kafka.
+    #[must_use]
+    pub fn release(&self) -> Option<Release> {
+        let features = self.registration.features.iter();
+        Release::of(features.map(|it| (&it.name, it.max_supported_version)))
     }
 }
 
@@ -186,6 +194,12 @@ impl BrokerImage {
     #[must_use]
     pub fn software(&self) -> NodeSoftware {
         NodeSoftware::of(self.features.iter().map(|it| &it.name))
+    }
+
+    /// The broker's release; `None` before Barnabas 0.6.0 and for Apache Kafka.
+    #[must_use]
+    pub fn release(&self) -> Option<Release> {
+        Release::of(self.features.iter().map(|it| (&it.name, it.max_supported_version)))
     }
 
     /// Unfenced and not shutting down: may lead, and may join an ISR.

@@ -1,8 +1,8 @@
 //! Broker registration data.
 
 use barnabas_groups::Placement;
-use barnabas_metadata::OWN_FEATURES;
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
+use barnabas_metadata::{OWN_FEATURES, Release};
 use barnabas_quorum::KRAFT_VERSION_MAX;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
@@ -58,4 +58,5 @@ pub(super) fn features() -> impl Iterator<Item = (&'static str, i16, i16)> {
         .into_iter()
         .chain(FEATURES.iter().map(|feature| (feature.name, feature.min_level, feature.max_level)))
         .chain(OWN_FEATURES)
+        .chain([Release::CURRENT.feature()])
 }
