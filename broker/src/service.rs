@@ -431,6 +431,8 @@ fn registration(
     let mut epochs = dirs.iter().map(|dir| dir.clean_shutdown()?.broker_epoch);
     let first = epochs.next().flatten();
     let agreed = first.filter(|first| complete && epochs.all(|epoch| epoch == Some(*first)));
+    let is_durable_by_default = LiveConfig::new(config.file()).topic(None).durable_acks;
+    let has_recovered = complete && dirs.iter().all(|dir| dir.is_complete());
     Registration {
         broker_id: config.node_id,
         cluster_id: node.cluster.identity.cluster_id.to_string(),
@@ -438,6 +440,8 @@ fn registration(
         rack: config.rack.clone(),
         log_dirs: dirs.iter().map(|dir| dir.id).collect(),
         previous_broker_epoch: agreed.unwrap_or(-1),
+        is_durable_by_default,
+        has_durable_logs: is_durable_by_default && has_recovered,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Brokers: registration, heartbeats, fencing.
 
+mod crash;
 mod heartbeat;
 mod registration;
 mod unreachable;

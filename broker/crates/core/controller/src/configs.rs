@@ -6,6 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use barnabas_metadata::config::{self, AlterOp, ClientMetricsConfig, Layers, Scope};
+use barnabas_metadata::durability;
 use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs,
 };
@@ -179,6 +180,7 @@ impl Controller {
         if after.get(MIN_ISR) != stored.get(MIN_ISR) {
             self.clear_elr(resource, after.get(MIN_ISR), &mut records);
         }
+        records.extend(durability::change_record(resource, &stored, &after, self.next_offset));
         Ok(records)
     }
 

@@ -49,9 +49,15 @@ impl Controller {
             self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.unclean_ms) {
+            let mut records = self.drop_stalled_recoveries(now_ms);
+            records.truncate(CHANGES_PER_RUN_MAX);
+            records.extend(self.forget_durability_changes(CHANGES_PER_RUN_MAX - records.len()));
+            let has_more = records.len() >= CHANGES_PER_RUN_MAX;
+            self.push_batch(&mut batches, now_ms, records)?;
             let records = self.elect_unclean();
             let period_ms = self.config.unclean_election_interval_ms;
-            self.schedule.unclean_ms = Some(now_ms + next_run(&records, period_ms));
+            let delay_ms = if has_more { CONTINUE_MS } else { next_run(&records, period_ms) };
+            self.schedule.unclean_ms = Some(now_ms + delay_ms);
             self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.tokens_ms) {

@@ -25,6 +25,10 @@ struct Session {
 #[derive(Debug, Default)]
 pub(crate) struct Sessions {
     brokers: BTreeMap<i32, Session>,
+    /// When each broker's latest crash recovery began. Spans processes, which may keep crashing.
+    pub(crate) recovery_starts_ms: BTreeMap<i32, u64>,
+    /// The metadata offset that all brokers had applied at the last periodic check.
+    pub(crate) applied_by_all: i64,
 }
 
 impl Sessions {
@@ -54,6 +58,7 @@ impl Sessions {
     /// Removes the session of an unregistered broker.
     pub(crate) fn remove(&mut self, broker: i32) {
         self.brokers.remove(&broker);
+        self.recovery_starts_ms.remove(&broker);
     }
 
     pub(crate) fn is_live(&self, broker: i32, epoch: i64, now_ms: u64, timeout_ms: u64) -> bool {

@@ -254,11 +254,13 @@ pub(crate) fn registration(id: i32, incarnation: u8) -> BrokerRegistrationReques
             feature("barnabas.format.version", 1),
             feature("barnabas.extensions.version", 2),
             feature("barnabas.release", 6),
+            feature("barnabas.durable.default", 1),
         ],
         rack: Some(format!("rack-{id}")),
         is_migrating_zk_broker: false,
         log_dirs: vec![Uuid([100 + id as u8; 16])],
         previous_broker_epoch: -1,
+        has_durable_logs: false,
     }
 }
 

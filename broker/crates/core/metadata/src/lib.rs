@@ -3,6 +3,7 @@
 //! No I/O, clocks or threads. The controller generates the records, and the quorum stores them.
 
 pub mod config;
+pub mod durability;
 pub mod feature;
 mod format;
 pub mod image;

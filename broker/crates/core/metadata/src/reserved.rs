@@ -12,6 +12,11 @@ pub(crate) const FORMAT_FEATURE: &str = "barnabas.format.version";
 pub const EXTENSIONS_FEATURE: &str = "barnabas.extensions.version";
 /// The feature whose highest level in a registration is the node's release. Never finalized.
 pub(crate) const RELEASE_FEATURE: &str = "barnabas.release";
+/// The feature whose highest level is 1 if a broker's static `barnabas.log.durable.acks` is true.
+pub const DURABLE_DEFAULT_FEATURE: &str = "barnabas.durable.default";
+/// The feature that the controller lists in a registration while the broker is eligible to lead
+/// despite a crash, and has not been unfenced since.
+pub const CRASH_RECOVERY_FEATURE: &str = "barnabas.crash.recovery";
 
 /// The config resource type of a tenant.
 pub const TENANT_RESOURCE: i8 = 64;
@@ -49,6 +54,8 @@ pub(crate) const TOPIC_RESTORES_RESOURCE: &str = "restore.topics";
 pub const PLACEMENT_RESOURCE: &str = "restore.placement";
 /// Holds the warning of a cluster restore.
 pub(crate) const RESTORE_WARNING_RESOURCE: &str = "restore.warning";
+/// Holds the metadata offsets of recent changes to the durability of topics.
+pub(crate) const DURABILITY_RESOURCE: &str = "-9";
 /// The names of the restore resources from level 1 of [`FORMAT_FEATURE`] on. Kafka's controller
 /// exits on a broker resource whose name is not an integer.
 const NUMERIC_NAMES: [(&str, &str); 4] = [

@@ -56,6 +56,7 @@ fn registration(incarnation: u8) -> Request {
         is_migrating_zk_broker: false,
         log_dirs: vec![Uuid([9; 16])],
         previous_broker_epoch: -1,
+        has_durable_logs: false,
     })
 }
 

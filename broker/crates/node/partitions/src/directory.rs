@@ -139,6 +139,12 @@ impl LogDir {
         self.clean_shutdown.as_ref()
     }
 
+    /// Whether the directory has everything that the broker acknowledged for durable topics.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.clean_shutdown.is_some()
+    }
+
     /// Durably removes the clean shutdown marker. Must succeed before any log is opened, created or
     /// renamed. Blocks on the disk.
     pub(super) fn remove_shutdown_marker(&self) -> Result<(), DiskError> {

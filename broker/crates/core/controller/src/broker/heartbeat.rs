@@ -7,6 +7,7 @@ use barnabas_metadata::image::BrokerImage;
 use barnabas_metadata::record::{BrokerRegistrationChangeRecord, MetadataRecord};
 use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
+use super::crash::is_recovering;
 use super::registration_change;
 use crate::error::FatalControllerError;
 use crate::partition::Departure;
@@ -39,6 +40,9 @@ impl Controller {
         self.sessions.set_metadata_offset(id, request.current_metadata_offset);
         let next = self.next_state(&broker, request);
         let mut records = self.directory_records(&broker, request)?;
+        if next == BrokerState::Unfenced && is_recovering(&broker) {
+            records.extend(self.recovery_end_records(&self.preview(&records)?, id));
+        }
         records.extend(self.transition_records(&broker, next, &records)?);
         match next {
             // A broker that has applied the last of these records has the new leaders.

@@ -14,6 +14,7 @@ use barnabas_wire::api::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse,
 };
 
+use super::crash::{is_durable_by_default, is_recovering, recovery_feature};
 use crate::error::FatalControllerError;
 use crate::partition::Departure;
 use crate::{ApiError, Controller, ControllerResult};
@@ -36,14 +37,27 @@ impl Controller {
         let existing = self.state.cluster.broker(id).cloned();
         let same = existing.as_ref().filter(|old| old.incarnation_id == request.incarnation_id);
         let mut records = Vec::new();
+        let was_recovering = existing.as_deref().is_some_and(is_recovering);
+        let mut recovers = was_recovering;
         if let (Some(old), None) = (&existing, same) {
             // The shutdown was clean only if the previous incarnation wrote the clean-shutdown file
             // and all of its log directories are still present.
             let complete = old.log_dirs.iter().all(|dir| request.log_dirs.contains(dir));
             let clean = complete && request.previous_broker_epoch == old.epoch;
-            let departure =
-                if clean { Departure::Restart(&request.log_dirs) } else { Departure::Unclean };
-            records = self.departure_records(&self.state, id, departure);
+            records = if clean {
+                self.departure_records(&self.state, id, Departure::Restart(&request.log_dirs))
+            } else if complete && request.has_durable_logs && is_durable_by_default(old) {
+                recovers = true;
+                self.crash_records(old, &request.log_dirs)
+            } else {
+                recovers = false;
+                self.departure_records(&self.state, id, Departure::Unclean)
+            };
+        }
+        let mut features = features(request);
+        features.extend(recovers.then(recovery_feature));
+        if recovers && !was_recovering {
+            self.sessions.recovery_starts_ms.insert(id, now_ms);
         }
         let epoch = same.map_or(self.next_offset + records.len() as i64, |old| old.epoch);
         let record = RegisterBrokerRecord {
@@ -52,7 +66,7 @@ impl Controller {
             incarnation_id: request.incarnation_id,
             broker_epoch: epoch,
             end_points: endpoints(request),
-            features: features(request),
+            features,
             rack: request.rack.clone(),
             fenced: same.is_none_or(|old| old.fenced),
             in_controlled_shutdown: same.is_some_and(|old| old.in_controlled_shutdown),

@@ -43,7 +43,7 @@ pub(crate) struct PartitionChangeBuilder<'a> {
     target_recovery: LeaderRecoveryState,
     /// Parallel to `target_replicas`.
     target_directories: Vec<Uuid>,
-    incomplete: Option<i32>,
+    incomplete: Vec<i32>,
     replaced: Option<i32>,
 }
 
@@ -95,7 +95,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             target_elr: partition.elr.clone(),
             target_recovery: partition.leader_recovery_state,
             target_directories: partition.directories.clone(),
-            incomplete: None,
+            incomplete: Vec::new(),
             replaced: None,
         }
     }
@@ -131,9 +131,9 @@ impl<'a> PartitionChangeBuilder<'a> {
         self
     }
 
-    /// Excludes from the ELR a broker that may have lost acknowledged records.
-    pub(crate) fn incomplete(mut self, broker: Option<i32>) -> Self {
-        self.incomplete = broker;
+    /// Excludes from the ELR the brokers that may have lost acknowledged records.
+    pub(crate) fn incomplete(mut self, brokers: impl IntoIterator<Item = i32>) -> Self {
+        self.incomplete = brokers.into_iter().collect();
         self
     }
 
@@ -223,7 +223,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         elr.retain(|broker| {
             !self.target_isr.contains(broker)
                 && self.target_replicas.contains(broker)
-                && self.incomplete != Some(*broker)
+                && !self.incomplete.contains(broker)
         });
         self.target_elr = elr;
     }

@@ -25,7 +25,7 @@ pub(crate) enum Departure<'a> {
 
 impl Departure<'_> {
     /// Whether the broker's replica of the partition may lack records that it acknowledged.
-    fn may_lose_records(self, partition: &PartitionImage, broker: i32) -> bool {
+    pub(crate) fn may_lose_records(self, partition: &PartitionImage, broker: i32) -> bool {
         match self {
             Self::Clean => false,
             Self::Unclean => true,

@@ -17,6 +17,10 @@ pub struct BrokerRegistrationRequest {
     pub log_dirs: Vec<Uuid>,
     #[field(versions = "3+", default = -1, ignorable)]
     pub previous_broker_epoch: i64,
+    /// Barnabas extension: the broker has recovered everything that it acknowledged for durable
+    /// topics. Controllers that do not know the tag skip it.
+    #[field(versions = "0+", tag = 20_000, ignorable)]
+    pub has_durable_logs: bool,
 }
 
 impl Request for BrokerRegistrationRequest {

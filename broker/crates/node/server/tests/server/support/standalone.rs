@@ -106,5 +106,7 @@ pub(crate) fn registration(dirs: &[Arc<LogDir>]) -> Registration {
         rack: None,
         log_dirs: dirs.iter().map(|dir| dir.id).collect(),
         previous_broker_epoch: dirs.first().and_then(epoch).unwrap_or(-1),
+        is_durable_by_default: true,
+        has_durable_logs: dirs.iter().all(|dir| dir.is_complete()),
     }
 }
