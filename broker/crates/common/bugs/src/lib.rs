@@ -85,6 +85,8 @@ pub enum Bug {
     ExpandBehind,
     /// Retention deletes one more remote segment than the limit allows.
     ExpireRemoteEarly,
+    /// A follower acknowledges records before they are durable.
+    FetchBeforeSync,
     /// A quorum follower has two Fetch requests in flight and applies both responses.
     FetchMetadataTwice,
     /// A follower does not track producer state.
@@ -181,10 +183,14 @@ pub enum Bug {
     ReadUnstable,
     /// A transaction marker may not use the reserve of a full volume.
     RejectMarkersWhenFull,
+    /// The journal replays records that a truncation has removed.
+    ReplayTruncated,
     /// A node replays a metadata log whose start no snapshot covers.
     ReplayWithoutSnapshot,
     /// InitProducerId reuses the previous producer's epoch.
     ReuseEpochs,
+    /// A journal file is reused before its records are synced in their segments.
+    ReuseJournalEarly,
     /// The controller allocates the same producer id block twice.
     ReuseProducerIds,
     /// A restored cluster allocates the producer ids of its source again.
@@ -207,7 +213,7 @@ pub enum Bug {
     SkipStoppedBrokers,
     /// A log is not synced where it should be.
     SkipSync,
-    /// An append is acknowledged before the sync that the topic config requires.
+    /// A leader acknowledges records before they are durable.
     SkipSyncBeforeAck,
     /// Records are appended before the topic id of their log is synced.
     SkipTopicIdSync,
@@ -261,6 +267,7 @@ impl Bug {
         Self::EndLocksEarly,
         Self::ExpandBehind,
         Self::ExpireRemoteEarly,
+        Self::FetchBeforeSync,
         Self::FetchMetadataTwice,
         Self::FollowWithoutProducers,
         Self::ForgetAbortedTransactions,
@@ -309,8 +316,10 @@ impl Bug {
         Self::ReadUncommitted,
         Self::ReadUnstable,
         Self::RejectMarkersWhenFull,
+        Self::ReplayTruncated,
         Self::ReplayWithoutSnapshot,
         Self::ReuseEpochs,
+        Self::ReuseJournalEarly,
         Self::ReuseProducerIds,
         Self::ReuseRestoredProducerIds,
         Self::ReuseSchemaIds,

@@ -42,6 +42,8 @@ pub struct Fetcher<K> {
     delayed: Deadlines<K>,
     /// Partitions that wait for the follower throttle, the longest waiting first.
     held: BTreeMap<u64, K>,
+    /// Partitions that wait for the disk.
+    syncing: BTreeSet<K>,
     session: Session<K>,
     /// Partitions whose session state must be resent to the leader.
     dirty: BTreeSet<K>,
@@ -60,6 +62,7 @@ impl<K: Copy + Ord> Fetcher<K> {
             partitions: BTreeMap::new(),
             delayed: Deadlines::default(),
             held: BTreeMap::new(),
+            syncing: BTreeSet::new(),
             session: Session::default(),
             dirty: BTreeSet::new(),
             ready: 0,
@@ -88,12 +91,7 @@ impl<K: Copy + Ord> Fetcher<K> {
 
     /// The next request; `None` when there is nothing to fetch before [`Fetcher::next_deadline`].
     pub fn request(&mut self, now_ms: i64) -> Option<FetcherRequest<K>> {
-        while let Some(key) = self.delayed.pop_due(now_ms) {
-            if let Some(mut followed) = self.partitions.get(&key).copied() {
-                followed.state = FetchState::Fetching;
-                self.set(key, followed);
-            }
-        }
+        self.resume_delayed(now_ms);
         if now_ms < self.paused_until_ms {
             return None;
         }
@@ -112,6 +110,41 @@ impl<K: Copy + Ord> Fetcher<K> {
         } else {
             self.session.full(ready.map(|(key, followed)| (*key, followed.position)))
         })
+    }
+
+    /// Resumes the partitions whose backoff has ended, as [`Fetcher::request`] does.
+    pub fn resume_delayed(&mut self, now_ms: i64) {
+        while let Some(key) = self.delayed.pop_due(now_ms) {
+            self.set_state(key, FetchState::Fetching);
+        }
+    }
+
+    /// The positions that the next request may report for the first time.
+    pub fn unreported(&self) -> impl Iterator<Item = (K, FetchPosition)> + '_ {
+        let changed = self.dirty.iter().filter_map(|key| Some((*key, self.partitions.get(key)?)));
+        changed.filter(|(_, followed)| followed.is_ready()).map(|(key, it)| (key, it.position))
+    }
+
+    /// Leaves the partitions out of requests until their position is durable.
+    pub fn hold_until_durable(&mut self, is_durable: impl Fn(K, &FetchPosition) -> bool) {
+        let unsynced = self.unreported().filter(|(key, position)| !is_durable(*key, position));
+        for (key, _) in unsynced.collect::<Vec<_>>() {
+            self.set_state(key, FetchState::Syncing);
+        }
+    }
+
+    /// Resumes the held partitions that have become durable.
+    pub fn resume_durable(&mut self, is_durable: impl Fn(K, &FetchPosition) -> bool) {
+        let is_synced = |key: &K| is_durable(*key, &self.partitions[key].position);
+        for key in self.syncing.iter().copied().filter(is_synced).collect::<Vec<_>>() {
+            self.set_state(key, FetchState::Fetching);
+        }
+    }
+
+    /// Whether a partition is held until it is durable.
+    #[must_use]
+    pub fn is_syncing(&self) -> bool {
+        !self.syncing.is_empty()
     }
 
     /// The earliest time at which a request can be sent.
@@ -317,6 +350,12 @@ impl<K: Copy + Ord> Fetcher<K> {
         self.partitions.contains_key(key)
     }
 
+    fn set_state(&mut self, key: K, state: FetchState) {
+        if let Some(followed) = self.partitions.get(&key).copied() {
+            self.set(key, FollowedPartition { state, ..followed });
+        }
+    }
+
     fn current(&self, key: &K, leader_epoch: LeaderEpoch) -> Option<FollowedPartition> {
         let followed = self.partitions.get(key).copied();
         followed.filter(|followed| followed.position.leader_epoch == leader_epoch)
@@ -337,6 +376,7 @@ impl<K: Copy + Ord> Fetcher<K> {
             FetchState::Fetching => self.ready += 1,
             FetchState::Delayed { until_ms } => self.delayed.insert(until_ms, key),
             FetchState::Held { ticket } => drop(self.held.insert(ticket, key)),
+            FetchState::Syncing => drop(self.syncing.insert(key)),
             FetchState::Busy | FetchState::Failed => {}
         }
         self.dirty.insert(key);
@@ -349,6 +389,7 @@ impl<K: Copy + Ord> Fetcher<K> {
                 self.delayed.remove(until_ms, key);
             }
             FetchState::Held { ticket } => drop(self.held.remove(&ticket)),
+            FetchState::Syncing => drop(self.syncing.remove(&key)),
             FetchState::Busy | FetchState::Failed => {}
         }
     }

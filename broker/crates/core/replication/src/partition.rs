@@ -177,15 +177,19 @@ pub struct Partition {
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     tail: Tail,
-    /// End of the synced part of the log, if that limits the high watermark.
-    synced: Option<i64>,
+    /// The log is durable below this offset.
+    synced: i64,
+    /// Whether every record must be durable before it counts as replicated.
+    is_flush_required: bool,
+    /// The end of the last append that must be durable in any case.
+    sync_required_below: i64,
     leading: Option<Leader>,
     cleaned_offset: i64,
     leader_removal_bound: i64,
 }
 
 impl Partition {
-    /// Creates a replica with no role yet.
+    /// Creates a replica with no role yet. The log must be durable.
     #[must_use]
     pub fn new(config: Config, log: LogBounds, min_insync_replicas: usize) -> Self {
         Self {
@@ -199,7 +203,9 @@ impl Partition {
             leader_epoch: LeaderEpoch(-1),
             partition_epoch: PartitionEpoch(-1),
             tail: Tail::new(log),
-            synced: None,
+            synced: log.end_offset,
+            is_flush_required: false,
+            sync_required_below: 0,
             leading: None,
             cleaned_offset: UNKNOWN_OFFSET,
             leader_removal_bound: UNKNOWN_OFFSET,
@@ -262,20 +268,30 @@ impl Partition {
     }
 
     /// Sets whether the high watermark is limited to synced records, so that records a power
-    /// failure could lose are neither read nor acknowledged with acks=all. Assumes that the log is
-    /// currently synced. Returns whether the high watermark moved.
+    /// failure could lose are neither read nor acknowledged with acks=all. Returns whether the high
+    /// watermark moved.
     pub fn set_require_flush(&mut self, required: bool, now_ms: i64) -> bool {
-        let end_offset = self.tail.end_offset();
-        self.synced = required.then(|| self.synced.unwrap_or(end_offset));
+        self.is_flush_required = required;
         self.raise_high_watermark(now_ms)
+    }
+
+    /// Requires a sync of the records below `end_offset`. Call before [`Partition::appended`].
+    pub fn require_sync_below(&mut self, end_offset: i64) {
+        self.sync_required_below = end_offset;
     }
 
     /// The log is synced below `end_offset`. Returns whether the high watermark moved.
     pub fn synced(&mut self, end_offset: i64, now_ms: i64) -> bool {
-        let end_offset = end_offset.min(self.tail.end_offset());
-        let Some(synced) = &mut self.synced else { return false };
-        *synced = end_offset.max(*synced);
+        self.synced = self.synced.max(end_offset.min(self.tail.end_offset()));
         self.raise_high_watermark(now_ms)
+    }
+
+    /// The offset below which this replica may acknowledge records, as leader or follower.
+    #[must_use]
+    pub fn acknowledgeable_end(&self) -> i64 {
+        let end_offset = self.tail.end_offset();
+        let awaits_sync = self.is_flush_required || self.synced < self.sync_required_below;
+        if awaits_sync { self.synced.min(end_offset) } else { end_offset }
     }
 
     /// Records a follower's fetch.
@@ -394,7 +410,8 @@ impl Partition {
 
     /// Records that the log was truncated to `end_offset`.
     pub fn truncated(&mut self, end_offset: i64) {
-        self.synced = self.synced.map(|synced| synced.min(end_offset));
+        self.synced = self.synced.min(end_offset);
+        self.sync_required_below = self.sync_required_below.min(end_offset);
         self.cleaned_offset = self.cleaned_offset.min(end_offset);
         self.tail.truncate(end_offset);
     }
@@ -564,7 +581,8 @@ impl Partition {
             return false;
         }
         let reached = leading.min_isr_end_offset(self.tail.end_offset(), now_ms);
-        let synced = self.synced.filter(|_| !is_seeded(Bug::SkipSyncBeforeAck));
-        self.tail.raise(synced.map_or(reached, |synced| reached.min(synced)))
+        let own =
+            if is_seeded(Bug::SkipSyncBeforeAck) { reached } else { self.acknowledgeable_end() };
+        self.tail.raise(reached.min(own))
     }
 }

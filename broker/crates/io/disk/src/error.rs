@@ -70,11 +70,17 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::FileTooLarge
     }
 
+    /// Whether a sync failed, after which the stored content is unknown.
+    #[must_use]
+    pub fn is_sync(&self) -> bool {
+        self.operation == SYNC
+    }
+
     /// Classifies the error.
     #[must_use]
     pub fn severity(&self) -> Severity {
         // A failed sync is never retried, because the kernel marks the unwritten pages clean.
-        if self.operation == SYNC {
+        if self.is_sync() {
             return Severity::Broken;
         }
         if self.is_full() {

@@ -28,6 +28,9 @@ pub use self::real::RealDisk;
 pub use self::sim::{CrashKind, Fault, FaultKind, SimDisk};
 pub use self::volume::Volume;
 
+/// The unit of [`OpenMode::Direct`], in bytes.
+pub const DIRECT_ALIGNMENT: usize = 4096;
+
 /// Directories and files of one machine.
 pub trait Disk: Debug + Send + Sync {
     /// Creates a directory and its parents. Succeeds if it already exists.
@@ -100,6 +103,9 @@ pub enum OpenMode {
     Create,
     /// Creates the file, or truncates an existing one.
     Truncate,
+    /// Like `Create`, for writes that bypass the page cache where the file system allows it. Their
+    /// memory, position and length must be multiples of [`DIRECT_ALIGNMENT`].
+    Direct,
 }
 
 /// A directory entry.

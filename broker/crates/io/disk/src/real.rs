@@ -77,11 +77,16 @@ impl Disk for RealDisk {
         let flags = match mode {
             OpenMode::Read => OFlags::RDONLY,
             OpenMode::Write => OFlags::RDWR,
-            OpenMode::Create => OFlags::RDWR | OFlags::CREATE,
+            OpenMode::Create | OpenMode::Direct => OFlags::RDWR | OFlags::CREATE,
             OpenMode::Truncate => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
         };
         let file = open_with_retry(|| open_file(path, flags));
         let file = file.map_err(|error| DiskError::new("open", path, error))?;
+        #[cfg(target_os = "linux")]
+        if mode == OpenMode::Direct {
+            // The file stays buffered where the flag is not supported.
+            let _ = rustix::fs::fcntl_setfl(&file, OFlags::DIRECT);
+        }
         Ok(Arc::new(RealFile {
             path: path.to_path_buf(),
             file: Arc::new(file),
@@ -222,10 +227,15 @@ impl DiskFile for RealFile {
 
     fn write_at(&self, slices: &[IoSlice<'_>], mut position: u64) -> Result<(), DiskError> {
         if let [only] = slices {
-            return self
-                .file
-                .write_all_at(only, position)
-                .map_err(|error| self.failed("write", error));
+            let written = self.file.write_all_at(only, position).or_else(|error| {
+                // Some file systems accept direct I/O, but need a larger alignment.
+                if error.kind() != io::ErrorKind::InvalidInput {
+                    return Err(error);
+                }
+                rustix::fs::fcntl_setfl(&*self.file, OFlags::empty())?;
+                self.file.write_all_at(only, position)
+            });
+            return written.map_err(|error| self.failed("write", error));
         }
         // A single batch needs no allocation.
         let (mut pair, mut many);

@@ -2,6 +2,7 @@
 //!
 //! * [`disk`]: file handling over a real or simulated disk.
 //! * [`log`]: a partition's log: append, read, flush, truncate, retention, recovery.
+//! * [`journal`]: makes small appends to many logs durable with one write.
 //! * [`cleaner`]: compaction policy.
 //! * [`directory`]: the files and directory names of a log directory.
 //!
@@ -16,6 +17,7 @@ pub mod disk;
 mod epoch;
 mod file_names;
 mod index;
+pub mod journal;
 pub mod log;
 mod marker;
 mod producer;
@@ -29,7 +31,7 @@ pub use self::index::AbortedTxn;
 pub use self::log::{
     AppendError, AppendInfo, Appended, CleanError, CleanOptions, Cleaned, Copied, CopyError,
     ExportRequest, LocalRetention, Log, LogConfig, LogError, LogSlice, LogStats, OpenOptions, Pace,
-    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, TimestampOffset,
+    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, SyncPlan, TimestampOffset,
 };
 pub use self::marker::Marker;
 pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};

@@ -26,7 +26,7 @@ pub(crate) const HEADER_BYTES: usize = 21;
 /// Holds more than a million segments.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
-/// The identity of a log's content.
+/// The identity of a log's content. It changes before the log is truncated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marker(pub(crate) i64);
 
@@ -35,6 +35,10 @@ impl Marker {
     #[must_use]
     pub fn from_random(random: u64) -> Self {
         Self(ID_MIN + (random % ID_MIN.abs_diff(i64::MAX)).cast_signed())
+    }
+
+    pub(crate) fn next(self) -> Self {
+        Self::from_random(self.0.abs_diff(ID_MIN) + 1)
     }
 
     pub(crate) fn parse(name: &str) -> Option<Self> {
@@ -147,7 +151,7 @@ impl SegmentList {
 }
 
 /// The bytes before a trailing checksum, if it matches.
-fn checked(bytes: &[u8]) -> Option<&[u8]> {
+pub(crate) fn checked(bytes: &[u8]) -> Option<&[u8]> {
     let (content, crc) = bytes.split_last_chunk()?;
     (crc32c(content) == u32::from_be_bytes(*crc)).then_some(content)
 }
@@ -170,6 +174,7 @@ mod tests {
         let highest = Marker::from_random(ID_MIN.abs_diff(i64::MAX) - 1);
         for marker in [Marker::from_random(0), Marker::from_random(u64::MAX), highest] {
             assert_eq!(Marker::parse(&marker.file_name()), Some(marker));
+            assert!(Marker::parse(&marker.next().file_name()).is_some_and(|next| next != marker));
         }
         assert_eq!(Marker::from_random(7).file_name(), "09000000000000000007.snapshot.deleted");
         assert_eq!(Marker::parse("00000000000000000007.snapshot.deleted"), None);

@@ -1,8 +1,5 @@
 //! Appends by this broker as leader.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::config::SchemaValidation;
 use barnabas_records::validation::validate;
@@ -17,7 +14,7 @@ use bytes::Bytes;
 
 use crate::first_batches::FirstBatches;
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
-use crate::{LinkSettings, PartitionError, Replica, Settings, Waiters, WakeUps, WritePurpose};
+use crate::{LinkSettings, PartitionError, Replica, RoundStart, Waiters, WakeUps, WritePurpose};
 
 /// The origin and preconditions of a leader append.
 #[derive(Clone, Copy, Debug)]
@@ -45,6 +42,7 @@ pub struct Produced {
     pub acknowledged: bool,
     /// See [`Replica::notify_produced`]. Until then, these fetches end only at their deadline.
     wake_ups: WakeUps,
+    round: RoundStart,
 }
 
 /// An append whose waiters have not been notified yet.
@@ -54,6 +52,7 @@ struct UnnotifiedAppend {
     /// Whether the high watermark has passed the append.
     acknowledged: bool,
     wake_ups: WakeUps,
+    round: RoundStart,
 }
 
 impl Replica {
@@ -156,7 +155,7 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<Produced, PartitionError> {
         let source = AppendSource { origin: Origin::Client, acks_all, leader_epoch: None };
-        let UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups } =
+        let UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups, round } =
             self.append_in_sequence(validated.batch, source, guard, clock)?;
         Ok(Produced {
             info,
@@ -166,6 +165,7 @@ impl Replica {
             required_offset: info.last_offset + 1,
             acknowledged,
             wake_ups,
+            round,
         })
     }
 
@@ -209,12 +209,13 @@ impl Replica {
         })
     }
 
-    /// Wakes the fetches that wait for the produced records.
+    /// Wakes the fetches that wait for the produced records, and starts their sync.
     pub fn notify_produced(&self, produced: &mut Produced, waiters: &Waiters) {
         if !produced.acknowledged {
             waiters.mark_lagging(self);
         }
         drop(std::mem::take(&mut produced.wake_ups));
+        drop(std::mem::take(&mut produced.round));
     }
 
     /// Appends batches without validation. Returns their offsets and whether the high watermark has
@@ -367,8 +368,8 @@ impl Replica {
         let mut core = self.core_mut();
         if matches!(appended, Appended::Duplicate(_)) {
             let acknowledged = core.high_watermark() > info.last_offset;
-            let wake_ups = WakeUps::default();
-            return Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups });
+            let (wake_ups, round) = (WakeUps::default(), RoundStart::default());
+            return Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups, round });
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(BatchHeader::is_transactional) {
@@ -377,9 +378,9 @@ impl Replica {
         self.appended(&mut core, &info, now_ms)?;
         let acknowledged = core.high_watermark() > info.last_offset;
         let wake_ups = core.into_wake_ups();
+        let round = self.after_append(&info, &settings);
         drop(appending);
-        self.after_append(&info, &settings);
-        Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups })
+        Ok(UnnotifiedAppend { info, leader_epoch, acknowledged, wake_ups, round })
     }
 
     fn may_append(
@@ -403,21 +404,6 @@ impl Replica {
             core.check_min_isr()?;
         }
         Ok(epoch)
-    }
-
-    /// Schedules the flushes that an append requires.
-    pub(super) fn after_append(&self, info: &AppendInfo, settings: &Settings) {
-        let records = info.last_offset - info.first_offset + 1;
-        let unflushed = self.unflushed.fetch_add(records, Ordering::Relaxed) + records;
-        if settings.flush_ms < i64::MAX {
-            let delay = Duration::from_millis(settings.flush_ms.unsigned_abs());
-            self.dir().flush_within(self.key, delay);
-        }
-        let due = unflushed >= settings.flush_messages;
-        if info.rolled || due {
-            let upto = if due { info.log_end_offset } else { info.first_offset };
-            self.dir().flush_soon(self.key, upto);
-        }
     }
 }
 

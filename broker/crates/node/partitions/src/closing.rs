@@ -78,6 +78,8 @@ async fn close(
     if !dir.threads.run(move || prepare(&at, broker_epoch)).await?? {
         return Ok(());
     }
+    dir.syncs.stop();
+    drop(dir.syncs.running.lock().await);
     // Check before listing the logs, so that a log opened concurrently is treated as unrecovered.
     let are_others_clean = dir.are_unopened_clean();
     let replicas = replicas_of(partitions, dir);
@@ -129,7 +131,8 @@ fn close_logs(replicas: &[Arc<Replica>]) -> Result<(), LogError> {
     })
 }
 
-/// Writes the checkpoints and, unless an unopened log needs recovery, the marker.
+/// Writes the checkpoints, removes the journal and, unless an unopened log needs recovery, writes
+/// the marker.
 fn finish(
     partitions: &Partitions,
     dir: &Arc<LogDir>,
@@ -139,6 +142,8 @@ fn finish(
     let all =
         Tasks { high_watermark: true, recovery_point: true, log_start: true, ..Tasks::default() };
     checkpoint(all, partitions, dir)?;
+    dir.journal.remove()?;
+    partitions.remove_old_journals(dir);
     if are_others_clean {
         // An unregistered broker has appended nothing since its last epoch.
         let last = || dir.clean_shutdown().and_then(|marker| marker.broker_epoch);

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use barnabas_metadata::METADATA_TOPIC;
 use barnabas_runtime::disk::DiskThreads;
@@ -13,20 +12,24 @@ use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::{
     CleanShutdown, DirectoryName, LockError, MetaPropertiesError, TopicPartition, lock_directory,
 };
-use barnabas_storage::disk::{Capacity, Lock};
+use barnabas_storage::disk::{Capacity, Entry, Lock};
+use barnabas_storage::journal::JournalFiles;
 use barnabas_storage::{Disk, DiskError, Severity};
 use barnabas_wire::Uuid;
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::time::Instant;
+use tokio::sync::{Notify, watch};
 
 use crate::checkpoints::Checkpoints;
 use crate::deletion::{Delete, Deletions};
-use crate::flushes::{Flush, Flushes};
 use crate::prefetch::Prefetches;
 use crate::read_queue::ReadQueue;
 use crate::reclaim_requests::Reclaims;
+use crate::replayed::OldJournals;
 use crate::space::{FreeSpace, Space, SpaceChange, WritePurpose, fits_in_reserve, has_headroom};
+use crate::syncs::Syncs;
 use crate::{PartitionError, PartitionKey};
+
+/// Logs that are synced in place at the same time.
+const SYNC_THREADS: usize = 8;
 
 /// A log directory. It is locked against other brokers while this exists.
 #[derive(Debug)]
@@ -42,8 +45,13 @@ pub struct LogDir {
     /// Schedules the reads that miss the page cache.
     pub reads: Arc<ReadQueue>,
     pub(super) prefetches: Prefetches,
-    /// Threads for slow I/O: syncs and maintenance.
+    /// Threads for slow I/O: flushes and maintenance.
     pub(super) background: DiskThreads,
+    /// Threads for the syncs that acknowledgements wait for.
+    pub(super) sync_threads: DiskThreads,
+    pub(super) syncs: Arc<Syncs>,
+    pub(super) journal: JournalFiles,
+    pub(super) old_journals: OldJournals,
     /// The appends in progress.
     pub writes: DiskWrites,
     /// The clean shutdown marker found at startup.
@@ -54,7 +62,8 @@ pub struct LogDir {
     discovered: Mutex<FoundPartitions>,
     pub(super) checkpoints: Arc<Checkpoints>,
     pub(super) deletions: Arc<Deletions>,
-    flushes: Mutex<Flushes>,
+    /// The offsets below which logs wait for a flush, after they have rolled.
+    flushes: Mutex<BTreeMap<PartitionKey, i64>>,
     pub(super) wake: Notify,
     is_cordoned: AtomicBool,
     health: watch::Sender<DirHealth>,
@@ -91,7 +100,8 @@ pub enum OpenDirError {
 }
 
 impl LogDir {
-    /// Locks and scans the directory. `id` is the validated id from `meta.properties`.
+    /// Locks and scans the directory, and replays its journal. `id` is the validated id from
+    /// `meta.properties`.
     ///
     /// # Errors
     ///
@@ -104,8 +114,11 @@ impl LogDir {
     ) -> Result<Self, OpenDirError> {
         let lock = lock_directory(disk.as_ref(), path)?;
         let clean_shutdown = CleanShutdown::load(disk.as_ref(), path)?;
-        let discovered = list_partitions(disk.as_ref(), path)?;
+        let entries = disk.scan(path, |_| false)?;
+        let discovered = list_partitions(disk.as_ref(), path, &entries)?;
         let checkpoints = Arc::new(Checkpoints::load(Arc::clone(&disk), path)?);
+        let has_crashed = clean_shutdown.is_none() && !discovered.partitions.is_empty();
+        let old_journals = OldJournals::replay(&disk, path, &entries, &checkpoints, has_crashed)?;
         let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
         Ok(Self {
             threads: DiskThreads::start(&name, threads).map_err(OpenDirError::Threads)?,
@@ -113,6 +126,10 @@ impl LogDir {
             prefetches: Prefetches::default(),
             // Maintenance can occupy one thread for minutes.
             background: DiskThreads::start(&name, threads.max(2)).map_err(OpenDirError::Threads)?,
+            sync_threads: DiskThreads::start(&name, SYNC_THREADS).map_err(OpenDirError::Threads)?,
+            syncs: Arc::default(),
+            journal: JournalFiles::new(Arc::clone(&disk), path, machine::random()),
+            old_journals,
             path: path.to_path_buf(),
             id,
             disk,
@@ -142,7 +159,7 @@ impl LogDir {
     /// Whether the directory has everything that the broker acknowledged for durable topics.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.clean_shutdown.is_some()
+        self.old_journals.is_complete
     }
 
     /// Durably removes the clean shutdown marker. Must succeed before any log is opened, created or
@@ -271,41 +288,15 @@ impl LogDir {
         self.path.join(partition.directory())
     }
 
-    /// Requests a sync of a partition's log below `upto`.
-    pub fn flush_soon(&self, key: PartitionKey, upto: i64) {
-        self.flushes().soon(key, upto);
+    /// Requests a flush of a partition's log below `upto`, which advances its recovery point.
+    pub(super) fn flush_soon(&self, key: PartitionKey, upto: i64) {
+        let mut flushes = self.flushes.lock().unpoisoned();
+        flushes.entry(key).and_modify(|due| *due = upto.max(*due)).or_insert(upto);
         self.wake.notify_one();
     }
 
-    /// Requests a sync of a partition's log within `delay` (`flush.ms`).
-    pub(super) fn flush_within(&self, key: PartitionKey, delay: Duration) {
-        // A deadline that overflows `Instant` means never.
-        let at = Instant::now().checked_add(delay);
-        if at.is_some_and(|at| self.flushes().within(key, at)) {
-            self.wake.notify_one();
-        }
-    }
-
-    /// Syncs a partition's log below `upto`, together with others that wait. Returns whether that
-    /// succeeded.
-    pub async fn flush(&self, key: PartitionKey, upto: i64) -> bool {
-        let (sender, done) = oneshot::channel();
-        self.flushes().wait(key, upto, sender);
-        self.wake.notify_one();
-        tokio::select! {
-            biased;
-            is_synced = done => is_synced.unwrap_or(false),
-            // An offline directory starts no more syncs.
-            () = self.offline() => false,
-        }
-    }
-
-    pub(super) fn take_flushes(&self) -> BTreeMap<PartitionKey, Flush> {
-        self.flushes().take(Instant::now())
-    }
-
-    pub(super) fn next_flush(&self) -> Option<Instant> {
-        self.flushes().next()
+    pub(super) fn take_flushes(&self) -> BTreeMap<PartitionKey, i64> {
+        std::mem::take(&mut self.flushes.lock().unpoisoned())
     }
 
     /// Whether the directory has failed. Its partitions are unavailable until restart.
@@ -363,6 +354,7 @@ impl LogDir {
         let dir = self.path.display();
         tracing::error!(%dir, error = %reason, "the log directory failed and is offline");
         self.health.send_replace(DirHealth::Offline);
+        self.syncs.stop();
         self.wake.notify_one();
     }
 
@@ -452,9 +444,11 @@ impl LogDir {
     fn discovered(&self) -> std::sync::MutexGuard<'_, FoundPartitions> {
         self.discovered.lock().unpoisoned()
     }
+}
 
-    fn flushes(&self) -> std::sync::MutexGuard<'_, Flushes> {
-        self.flushes.lock().unpoisoned()
+impl Drop for LogDir {
+    fn drop(&mut self) {
+        self.syncs.stop();
     }
 }
 
@@ -477,12 +471,13 @@ struct FoundPartitions {
 }
 
 /// Lists partition directories and completes interrupted deletions.
-fn list_partitions(disk: &dyn Disk, path: &Path) -> Result<FoundPartitions, DiskError> {
+fn list_partitions(
+    disk: &dyn Disk,
+    path: &Path,
+    entries: &[Entry],
+) -> Result<FoundPartitions, DiskError> {
     let mut discovered = FoundPartitions::default();
-    for entry in disk.scan(path, |_| false)? {
-        if !entry.metadata.is_dir {
-            continue;
-        }
+    for entry in entries.iter().filter(|entry| entry.metadata.is_dir) {
         let inside = path.join(&entry.name);
         match DirectoryName::parse(&entry.name) {
             Some(DirectoryName::Deleted(_)) => disk.remove_dir(&inside)?,

@@ -9,6 +9,10 @@ use futures::stream::FuturesUnordered;
 
 use crate::{LogDir, Partitions};
 
+/// A busy disk may take this long for a sync without counting as stalled.
+const SYNC_GRACE: Duration = Duration::from_secs(30);
+const SLOW_SYNC: Duration = Duration::from_millis(300);
+
 /// A fatal log directory failure.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -80,11 +84,24 @@ impl Partitions {
         }
     }
 
-    /// The duration of the longest stalled append in an online log directory.
+    /// The duration of the longest stalled append in an online log directory. A sync that hangs
+    /// counts, too, after a grace period.
     #[must_use]
     pub fn write_stall(&self) -> Option<Duration> {
         let online = self.dirs().iter().filter(|dir| !dir.is_offline());
-        online.filter_map(|dir| dir.writes.stall()).max()
+        let hung = self.sync_time().and_then(|time| time.checked_sub(SYNC_GRACE));
+        online.filter_map(|dir| dir.writes.stall()).max().max(hung)
+    }
+
+    /// Whether a sync is so slow that followers on the same storage may be waiting for theirs.
+    #[must_use]
+    pub fn has_slow_sync(&self) -> bool {
+        self.sync_time().is_some_and(|time| time >= SLOW_SYNC)
+    }
+
+    fn sync_time(&self) -> Option<Duration> {
+        let online = self.dirs().iter().filter(|dir| !dir.is_offline());
+        online.filter_map(|dir| dir.syncs.waiting_time()).max()
     }
 
     /// Number of failed log directories, including those that could not be opened at startup.

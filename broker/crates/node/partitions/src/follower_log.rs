@@ -33,16 +33,21 @@ impl Replica {
             let has_open_transaction = self.log.first_unstable_offset().is_some();
             dir.admit(bytes, WritePurpose::of_replicated(records, has_open_transaction))
         })?;
-        let stored = self
-            .run_append(&dir, || {
-                self.log.append_as_follower(records, leader_epoch, clock.wall_ms())
-            })
-            .map_err(PartitionError::from)
-            .inspect_err(|error| self.handle_error(error))?;
-        if let Some(info) = &stored {
-            self.after_append(info, &self.settings.load());
+        self.run_append(&dir, || {
+            self.log.append_as_follower(records, leader_epoch, clock.wall_ms())
+        })
+        .map_err(PartitionError::from)
+        .inspect_err(|error| self.handle_error(error))
+    }
+
+    /// Records the batches that a failed [`Replica::store`] has appended before a large gap.
+    pub(super) fn stored_in_part(&self, bytes: u64, clock: &dyn Clock) {
+        let (end, mut core) = (self.log.end_offset(), self.lock_and_notify());
+        if end > core.end_offset() {
+            core.require_sync_below(end);
+            core.appended(end, bytes, clock.monotonic_ms());
+            self.request_sync();
         }
-        Ok(stored)
     }
 
     /// Truncates the log to `offset`. Returns the new end offset, which may be lower.
@@ -105,6 +110,7 @@ impl Replica {
     ) -> Result<(), PartitionError> {
         self.is_confirmed.store(false, Ordering::Relaxed);
         self.set_has_seal(false);
+        self.request_sync();
         let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [

@@ -8,11 +8,11 @@ use barnabas_records::RecordBatch;
 use barnabas_replication::{
     FetchPosition, LeaderEpoch, LogEpochs, NodeId, OutOfRangeAction, truncation,
 };
-use barnabas_runtime::{Clock, Unpoisoned, machine};
+use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{AppendError, AppendInfo, EpochEnd, Log, SliceIndex};
 use bytes::Bytes;
 
-use crate::{PartitionError, Replica};
+use crate::{PartitionError, Replica, RoundStart};
 
 /// One partition of a leader's Fetch response.
 #[derive(Clone, Debug)]
@@ -47,15 +47,14 @@ impl Replica {
     }
 
     /// Whether [`Replica::append_replicated`] normally just writes to the page cache, without
-    /// creating files, syncing or waking consumers.
+    /// creating files or waking consumers.
     #[must_use]
     pub fn replicates_cheaply(&self) -> bool {
-        !self.has_readers.load(Ordering::Relaxed)
-            && !self.settings().syncs_every_append()
-            && self.log.end_offset() > 0
+        !self.has_readers.load(Ordering::Relaxed) && self.log.end_offset() > 0
     }
 
-    /// Appends fetched records unchanged. Returns the new fetch position and the bytes appended.
+    /// Appends fetched records unchanged. Returns the new fetch position, which must be
+    /// [durable](Replica::is_durable_at) before it is sent, and the bytes appended.
     ///
     /// # Errors
     ///
@@ -65,25 +64,15 @@ impl Replica {
         &self,
         sent: &Replicated,
         clock: &dyn Clock,
-    ) -> Result<(FetchPosition, u64), PartitionError> {
+    ) -> Result<(FetchPosition, u64, RoundStart), PartitionError> {
         let appending = self.lock_as_follower(sent.leader_epoch)?;
-        let appended = self.append_verbatim(sent, clock).inspect_err(|_| {
-            // The batches before a large gap may have been appended.
-            let (end, mut core) = (self.log.end_offset(), self.lock_and_notify());
-            if end > core.end_offset() {
-                core.appended(end, 0, clock.monotonic_ms());
-            }
-        })?;
+        let appended =
+            self.append_verbatim(sent, clock).inspect_err(|_| self.stored_in_part(0, clock))?;
+        let (mut core, mut round) = (self.core_mut(), RoundStart::default());
         if let Some(info) = &appended {
-            self.appended(&mut self.core_mut(), info, clock.monotonic_ms())?;
+            self.appended(&mut core, info, clock.monotonic_ms())?;
+            round = self.after_append(info, &self.settings());
         }
-        if self.settings().syncs_every_append() {
-            // The next fetch shows the leader that the records are durable here.
-            let flushed = machine::wait_for_disk(|| self.log.flush_all());
-            flushed.map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))?;
-        }
-        let mut core = self.core_mut();
-        core.synced(self.log.recovery_point(), clock.monotonic_ms());
         core.set_log_verified();
         core.set_leader_removal_bound(sent.removal_bound);
         core.update_high_watermark_from_leader(sent.high_watermark);
@@ -91,12 +80,11 @@ impl Replica {
         let wake_ups = core.into_wake_ups();
         if start > self.log.start_offset() {
             self.move_start(|log| self.dir().writes.run(|| log.increment_start_offset(start)))?;
-            self.store_start()?;
         }
         drop(appending);
         drop(wake_ups);
         let bytes = appended.map_or(0, |info| info.bytes);
-        Ok((self.position(sent.leader_epoch), bytes))
+        Ok((self.position(sent.leader_epoch), bytes, round))
     }
 
     /// Truncates the log to where it diverges from the leader's and returns the new fetch position.
@@ -268,6 +256,7 @@ impl Replica {
         let mut core = self.lock_and_notify();
         core.truncated(end);
         core.log_start_moved(self.log.start_offset());
+        core.synced(self.log.durable_end(), clock.monotonic_ms());
         drop(core);
         started?;
         tracing::warn!(
@@ -301,7 +290,7 @@ impl Replica {
 }
 
 /// Skips the batches below `end` if the fetch started below it. They were already appended by an
-/// attempt whose sync failed.
+/// earlier attempt.
 pub(super) fn skip_appended(records: &Bytes, from: i64, end: i64) -> Bytes {
     let mut rest = records.clone();
     while from < end
@@ -343,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn skips_batches_appended_before_failed_sync() {
+    fn skips_batches_of_earlier_attempt() {
         let sent = Bytes::from([batch(5), batch(6), batch(7)].concat());
         assert_eq!(skip_appended(&sent, 5, 5), sent, "nothing was appended");
         assert_eq!(skip_appended(&sent, 5, 7), batch(7), "two batches were already appended");

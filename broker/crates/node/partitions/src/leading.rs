@@ -36,18 +36,20 @@ impl Partitions {
         Ok(high_watermark)
     }
 
-    /// Waits until the leader and all live followers have deleted everything below `before`.
+    /// Waits until the leader and all live followers have durably deleted everything below `before`.
     /// Returns the low watermark.
     ///
     /// # Errors
     ///
-    /// Fails with `NotLeader` if this broker loses leadership.
+    /// Fails with `NotLeader` if this broker loses leadership, or if its log directory fails.
     pub async fn wait_for_low_watermark(
         &self,
         replica: &Replica,
         before: i64,
         is_live: impl Fn(NodeId) -> bool,
     ) -> Result<i64, PartitionError> {
+        replica.resume_syncs();
+        replica.wait_until(|| replica.has_durable_start(before)).await?;
         loop {
             let mut moved = std::pin::pin!(self.starts_moved.notified());
             // Register before checking, so that no notification is missed.

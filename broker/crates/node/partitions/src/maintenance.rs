@@ -1,8 +1,8 @@
-//! Periodic log directory maintenance: syncs, retention and checkpoints.
+//! Periodic log directory maintenance: flushes, retention and checkpoints.
 
 mod idle;
 
-pub(super) use idle::{finish_writes, sync_volume};
+pub(super) use idle::{VOLUME_SYNC_MIN_LOGS, finish_writes, sync_volume};
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,8 +47,8 @@ impl Default for Intervals {
     }
 }
 
-/// Delay before retrying a failed sync.
-const SYNC_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The pause after the threads have rejected a maintenance run.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs the maintenance loop of one log directory.
 pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: Intervals) {
@@ -61,16 +61,14 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
         producers: start + PRODUCER_CHECK,
         cleanup: start + CLEANUP_INTERVAL,
     };
-    // At most one maintenance run at a time. Syncs do not wait for it.
+    // At most one maintenance run at a time. Flushes do not wait for it.
     let mut running = None;
     loop {
-        let tasks = running.is_none().then(|| due.next());
-        let next = dir.next_flush().into_iter().chain(tasks).min();
         tokio::select! {
             biased;
             () = dir.wake.notified() => {}
             () = join_running(&mut running) => {}
-            () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
+            () = sleep_until(due.next()), if running.is_none() => {}
         }
         if dir.is_offline() {
             return partitions.on_dir_offline(&dir);
@@ -90,7 +88,7 @@ pub async fn maintain(partitions: Arc<Partitions>, dir: Arc<LogDir>, intervals: 
                 if let Err(error) = done.await {
                     tracing::warn!(%error, "log directory maintenance is delayed");
                     // A requested reclaim is still due.
-                    tokio::time::sleep(SYNC_RETRY_DELAY).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
             }));
         }
@@ -163,37 +161,23 @@ pub(super) fn replicas_of(partitions: &Partitions, dir: &Arc<LogDir>) -> Vec<Arc
     replicas
 }
 
-/// Submits the requested syncs, one per log.
+/// Submits the requested flushes, one per log. After a failure on a full volume, the next roll or
+/// the flush of the idle log catches up.
 async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
-    for (key, flush) in dir.take_flushes() {
+    for (key, upto) in dir.take_flushes() {
         let Some(replica) = partitions.get(&key) else { continue };
-        let clock = Arc::clone(partitions.clock());
         let submitted = dir.background.submit(move || {
-            let result =
-                replica.log.flush(flush.upto).and_then(|()| replica.log.store_list_unless_full());
-            let is_synced = result.is_ok();
-            if let Err(error) = result
-                && !replica.log.is_deleted()
+            let log = &replica.log;
+            if let Err(error) = log.flush(upto).and_then(|()| log.store_list_unless_full())
+                && !log.is_deleted()
             {
                 tracing::error!(partition = %key, %error, "failed to sync a log");
                 replica.handle_error(&error.into());
             }
-            if is_synced {
-                replica.synced(clock.monotonic_ms());
-            }
-            if !is_synced && !replica.is_offline() {
-                // The volume is full. Retry, since there may be no further append to trigger a
-                // sync.
-                replica.dir().flush_within(key, SYNC_RETRY_DELAY);
-            }
-            replica.unflushed.store(0, std::sync::atomic::Ordering::Relaxed);
-            for waiting in flush.waiting {
-                let _ = waiting.send(is_synced);
-            }
         });
         if let Err(error) = submitted {
             tracing::warn!(partition = %key, %error, "deferred a log sync");
-            dir.flush_soon(key, flush.upto);
+            dir.flush_soon(key, upto);
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
@@ -223,6 +207,7 @@ fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
     }
     if tasks.cleanup {
         dir.resume_deletions();
+        partitions.remove_old_journals(dir);
     }
     if let Err(error) = checkpoint(tasks, partitions, dir) {
         tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");

@@ -29,7 +29,7 @@ use tokio::sync::Notify;
 use crate::moves::Moves;
 use crate::{
     Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey,
-    RemoteLog, Replica, Settings, UsageLimits, Waiters,
+    RemoteLog, Replica, Settings, UsageLimits, Waiters, rounds,
 };
 use removal::{Removal, purge_checkpoints};
 use replica_map::ReplicaMap;
@@ -204,6 +204,7 @@ impl Partitions {
     ///
     /// Call with every published image in order.
     pub async fn apply(self: &Arc<Self>, image: &Image, changes: &ImageChanges) {
+        self.dirs.iter().for_each(|dir| rounds::start(self, dir));
         let version = image.features.metadata_version_or_oldest();
         let assigns = version.supports_directory_assignment();
         self.assigns_directories.store(assigns, Ordering::Relaxed);
@@ -267,7 +268,7 @@ impl Partitions {
 
     /// Renames the directories of unassigned partitions as strays. Call once, after
     /// [`Partitions::set_started`].
-    pub async fn remove_strays(&self) {
+    pub async fn remove_strays(self: &Arc<Self>) {
         self.prune_checkpoints().await;
         // The source of an interrupted move may be in an offline directory.
         let are_all_online =
@@ -276,6 +277,9 @@ impl Partitions {
         let unopened = self.unopened.pending();
         for dir in &self.dirs {
             self.mark_in_use(dir).await;
+            let (all, at) = (Arc::clone(self), Arc::clone(dir));
+            // Maintenance repeats a rejected job.
+            let _ = dir.threads.run(move || all.remove_old_journals(&at)).await;
             let futures =
                 if are_all_online { dir.unclaimed_futures(&unopened) } else { BTreeMap::new() };
             for path in futures.into_values() {
@@ -308,6 +312,22 @@ impl Partitions {
                     Err(error) => tracing::error!(%error, "failed to rename a stray partition"),
                 }
             }
+        }
+    }
+
+    /// Removes the journals of earlier processes, unless they name a log that is assigned but not
+    /// open. They stay until this process is registered, since they decide what it reports.
+    pub(super) fn remove_old_journals(&self, dir: &Arc<LogDir>) {
+        let Some(named) = dir.old_journals.partitions() else { return };
+        if !self.has_started() || dir.is_offline() || !named.is_disjoint(&self.unopened.pending()) {
+            return;
+        }
+        let mut logs = self.all();
+        logs.retain(|replica| replica.is_in(dir) && named.contains(replica.log.partition()));
+        let stored = logs.iter().try_for_each(|replica| replica.log.store_list());
+        if let Err(error) = stored.and_then(|()| Ok(dir.old_journals.remove()?)) {
+            tracing::warn!(dir = %dir.path.display(), %error, "failed to remove an old journal");
+            error.disk().inspect(|error| dir.handle_disk_error(error));
         }
     }
 

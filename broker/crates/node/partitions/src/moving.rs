@@ -355,23 +355,22 @@ impl Move {
                 replacing::Action::Replace => break,
                 replacing::Action::Abort => return Ok(Event::FellBehind),
             };
-            let now = replacing::Conditions {
-                is_interrupted: self.is_interrupted(partitions),
-                syncs_every_append: self.replica.settings().syncs_every_append(),
-                copy_recovery_point: copy.recovery_point(),
-                log_recovery_point: log.recovery_point(),
-            };
-            action = replacing.step(event, now);
+            action = replacing.step(event, self.is_interrupted(partitions));
         }
         let source = self.replica.dir();
         copy.store_list()?;
         self.install(copy).map_err(LogError::from)?;
-        log.exchange(copy);
+        let unsynced = self.replica.take_unsynced_bytes();
+        // Before the exchange, so that the old directory never journals the new log.
         self.replica.set_dir(Arc::clone(&self.target));
+        log.exchange(copy);
+        self.replica.leave_sync_queue();
         log.set_high_watermark(self.replica.core().high_watermark());
         drop(guard);
         // Complete the requests that were waiting for a sync of the old log.
         self.replica.synced(partitions.clock().monotonic_ms());
+        drop((unsynced, self.replica.resume_syncs()));
+        source.syncs.progress.notify_waiters();
         self.remove_old(copy, &source);
         Ok(Event::Replaced)
     }

@@ -1,6 +1,6 @@
 //! One partition's replica on this broker: its log and its replication state.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use arc_swap::{ArcSwap, Guard};
@@ -13,6 +13,7 @@ use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
 use crate::deletion::Delete;
 use crate::first_batches::FirstBatches;
+use crate::syncs::RoundStart;
 use crate::verification::Verifications;
 use crate::wait_lists::WaitLists;
 use crate::watchers::Watched;
@@ -20,6 +21,10 @@ use crate::{LogDir, PartitionError, PartitionKey, Settings, WritePurpose};
 
 const RETIRED: u8 = 1;
 const HAS_SEAL: u8 = 2;
+/// The replica is queued for the next round of syncs.
+pub(super) const SYNC_DUE: u8 = 4;
+/// The replica is queued for a sync within a second.
+pub(super) const SYNC_RELAXED: u8 = 8;
 
 /// A replica. Locks are taken in the order of the fields; none is held while waiting for another
 /// task.
@@ -43,16 +48,16 @@ pub struct Replica {
     pub(super) first_batches: Mutex<Option<Box<FirstBatches>>>,
     /// The topic's metrics.
     pub counters: Arc<TopicCounters>,
-    /// Records appended since the last sync, for `flush.messages`.
-    pub(super) unflushed: AtomicI64,
+    /// This replica's part of the directory's unsynced bytes that no round has taken yet.
+    pub(super) unsynced_bytes: AtomicU64,
     /// Whether consumers have fetched from this follower under the current leader (KIP-392).
     pub(super) has_readers: AtomicBool,
     /// Whether the partition is queued for a follower lag check.
     pub(super) is_lagging: AtomicBool,
     /// Whether the bucket is known to have no records beyond this log.
     pub(super) is_confirmed: AtomicBool,
-    /// [`RETIRED`] and [`HAS_SEAL`]. Another byte would exceed the allocator's size class.
-    flags: AtomicU8,
+    /// [`RETIRED`] and the other flags. Another byte would exceed the allocator's size class.
+    pub(super) flags: AtomicU8,
 }
 
 /// A snapshot of the offsets that limit reads.
@@ -74,7 +79,7 @@ impl Replica {
         counters: Arc<TopicCounters>,
     ) -> Self {
         let mut core = core;
-        core.set_require_flush(settings.syncs_every_append(), 0);
+        core.set_require_flush(settings.is_durable, 0);
         Self {
             key,
             dir: ArcSwap::new(dir),
@@ -86,7 +91,7 @@ impl Replica {
             verifications: OnceLock::new(),
             first_batches: Mutex::default(),
             counters,
-            unflushed: AtomicI64::new(0),
+            unsynced_bytes: AtomicU64::new(0),
             has_readers: AtomicBool::new(false),
             is_lagging: AtomicBool::new(false),
             is_confirmed: AtomicBool::new(false),
@@ -142,10 +147,12 @@ impl Replica {
         }
     }
 
-    /// Whether an append would probably wait for the disk.
-    #[must_use]
-    pub fn has_slow_disk(&self) -> bool {
-        self.dir.load().writes.is_slow()
+    /// Queues the replica for the next round of syncs.
+    pub(super) fn request_sync(&self) -> RoundStart {
+        if self.flags.fetch_or(SYNC_DUE, Ordering::AcqRel) & SYNC_DUE != 0 {
+            return RoundStart::default();
+        }
+        self.dir.load().syncs.push_due(self.key)
     }
 
     /// Reports the underlying disk error, if any, to the log directory.
@@ -238,6 +245,9 @@ impl Replica {
             self.log.stop_for_bug(&format!("the log ends at {end}, not above {previous_end}"));
             return Err(PartitionError::Offline);
         }
+        if info.is_transactional {
+            core.require_sync_below(end);
+        }
         core.appended(end, info.bytes, now_ms);
         Ok(())
     }
@@ -324,7 +334,7 @@ impl Replica {
     /// Applies changed configs.
     pub(super) fn apply_settings(&self, settings: Arc<Settings>, now_ms: i64) {
         self.log.set_config(settings.log.clone());
-        let (min, synced_only) = (settings.min_insync_replicas, settings.syncs_every_append());
+        let (min, synced_only) = (settings.min_insync_replicas, settings.is_durable);
         if settings.link == self.link() {
             self.settings.store(settings);
         } else {
@@ -336,13 +346,15 @@ impl Replica {
         let mut core = self.core_mut();
         core.min_insync_replicas_changed(min, now_ms);
         core.set_require_flush(synced_only, now_ms);
+        if core.acknowledgeable_end() < core.end_offset() {
+            self.request_sync();
+        }
     }
 
     /// Records a completed sync.
     pub(super) fn synced(&self, now_ms: i64) {
-        // A concurrent truncation may have lowered the recovery point.
-        let end_offset = self.log.recovery_point();
-        self.core_mut().synced(end_offset, now_ms);
+        // Read under the lock, because the log may be truncated concurrently.
+        self.core_mut().synced(self.log.durable_end(), now_ms);
     }
 
     /// Advances the log start offset for DeleteRecords and returns it. -1 means the high watermark.
@@ -354,7 +366,7 @@ impl Replica {
     pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
         // A move between log directories must not miss the new start.
-        let appending = self.appending.lock().unpoisoned();
+        let _appending = self.appending.lock().unpoisoned();
         let high_watermark = {
             let core = self.core();
             if !core.is_leader() {
@@ -369,16 +381,7 @@ impl Replica {
             return Err(PartitionError::OutOfRange);
         }
         self.move_start(|log| log.increment_start_offset(offset))?;
-        drop(appending);
-        let start = self.log.start_offset();
-        self.store_start()?;
-        Ok(start)
-    }
-
-    /// Makes the log start offset durable. Blocks on the disk.
-    pub(super) fn store_start(&self) -> Result<(), PartitionError> {
-        let stored = machine::wait_for_disk(|| self.log.store_list());
-        stored.map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))
+        Ok(self.log.start_offset())
     }
 
     /// Deletes the segments that exceed retention and returns their number. Blocks on the disk.
@@ -409,6 +412,7 @@ impl Replica {
         if self.log.start_offset() != before {
             // Read under the lock, because the log may be truncated concurrently.
             self.lock_and_notify().log_start_moved(self.log.start_offset());
+            self.request_sync();
         }
         outcome
     }

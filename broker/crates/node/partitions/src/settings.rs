@@ -31,6 +31,8 @@ pub struct Settings {
     pub leader_throttled: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`.
     pub follower_throttled: ThrottledReplicas,
+    /// Whether every record is durable before it is committed.
+    pub is_durable: bool,
     /// `flush.messages`: records after which the log is synced; `i64::MAX` is never.
     pub flush_messages: i64,
     /// `flush.ms`: time after which the log is synced; `i64::MAX` is never.
@@ -94,6 +96,7 @@ impl Settings {
             unclean_leader_election: config.unclean_leader_election,
             leader_throttled: config.leader_throttled.clone(),
             follower_throttled: config.follower_throttled.clone(),
+            is_durable: config.durable_acks,
             flush_messages: config.flush_messages,
             flush_ms: config.flush_ms,
             link: None,
@@ -113,10 +116,15 @@ impl Settings {
         self.link.is_some_and(|link| link.access != TopicAccess::Released)
     }
 
-    /// Whether each append is synced before it is committed (`flush.messages` = 1).
+    /// Whether producers wait for the sync even without acks=all (`flush.messages` = 1).
     #[must_use]
     pub fn syncs_every_append(&self) -> bool {
         self.flush_messages == 1
+    }
+
+    /// Whether an append starts a sync. Otherwise one follows within a second.
+    pub(super) fn syncs_at_once(&self) -> bool {
+        self.is_durable || self.flush_messages < i64::MAX || self.flush_ms < 1_000
     }
 }
 

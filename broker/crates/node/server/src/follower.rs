@@ -2,6 +2,7 @@
 
 mod alter;
 mod bootstrap;
+mod durable;
 mod failure;
 mod fetch;
 mod queries;

@@ -78,6 +78,8 @@ pub(super) enum FetchState {
     Held {
         ticket: u64,
     },
+    /// The position is not durable yet, and a fetch would acknowledge it.
+    Syncing,
     /// The caller is truncating or resetting the log.
     Busy,
     Failed,

@@ -30,6 +30,23 @@ fn in_session() -> Fetcher<u8> {
 }
 
 #[test]
+fn reports_position_only_once_it_is_durable() {
+    let mut fetcher = in_session();
+    fetcher.update_position(1, at(5, 15));
+    fetcher.update_position(2, at(5, 25));
+    assert_eq!(fetcher.unreported().collect::<Vec<_>>(), [(1, at(5, 15)), (2, at(5, 25))]);
+    fetcher.hold_until_durable(|key, _| key == 2);
+    let next = fetcher.request(1).unwrap();
+    assert_eq!((next.partitions, next.forgotten), (vec![(2, at(5, 25))], vec![1]));
+    fetcher.on_session_response(7);
+    fetcher.resume_durable(|_, _| false);
+    assert!(fetcher.is_syncing() && !fetcher.has_new_partitions());
+    fetcher.resume_durable(|_, position| position.offset == 15);
+    assert!(!fetcher.is_syncing());
+    assert_eq!(fetcher.request(2).unwrap().partitions, [(1, at(5, 15))]);
+}
+
+#[test]
 fn incremental_request_has_only_changes() {
     let mut fetcher = in_session();
     let idle = fetcher.request(1).unwrap();

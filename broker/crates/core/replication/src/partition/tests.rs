@@ -106,6 +106,19 @@ fn high_watermark_waits_for_sync_when_required() {
 }
 
 #[test]
+fn only_marked_append_waits_for_sync_unless_all_must() {
+    let mut alone = leader(&[1], 1);
+    assert!(alone.appended(10, 100, 0));
+    alone.require_sync_below(20);
+    assert!(!alone.appended(20, 100, 0) && !alone.appended(30, 100, 0));
+    assert!(!alone.synced(10, 0));
+    assert!(alone.synced(20, 0));
+    assert_eq!(alone.high_watermark(), 30);
+    alone.set_require_flush(true, 0);
+    assert_eq!(alone.acknowledgeable_end(), 20, "earlier records are not assumed to be synced");
+}
+
+#[test]
 fn truncation_lowers_synced_offset() {
     let mut replica = partition(1, 10);
     replica.set_require_flush(true, 0);

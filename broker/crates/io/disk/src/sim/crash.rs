@@ -13,26 +13,23 @@ pub enum CrashKind {
 }
 
 pub(super) fn survivors(tree: &Tree, kind: CrashKind, random: &mut Random) -> Tree {
-    let names = match kind {
-        CrashKind::Kill => tree.live.clone(),
-        CrashKind::Power => {
-            let mut names = tree.durable.clone();
-            let durable_count = random.up_to(tree.pending.len() as u64);
-            let durable_count = usize::try_from(durable_count).unwrap_or(usize::MAX);
-            for change in tree.pending.iter().take(durable_count) {
-                apply(&mut names, change);
-            }
-            names
-        }
-    };
     let mut next = Tree { next_inode: tree.next_inode, ..Tree::default() };
+    if kind == CrashKind::Kill {
+        // Unsynced changes stay unsynced, so a later power loss can still lose them.
+        next.live.clone_from(&tree.live);
+        next.durable.clone_from(&tree.durable);
+        next.pending.clone_from(&tree.pending);
+        next.inodes = tree.reachable().map(|id| (id, tree.inode(id).clone())).collect();
+        return next;
+    }
+    let mut names = tree.durable.clone();
+    let durable_count = random.up_to(tree.pending.len() as u64);
+    for change in tree.pending.iter().take(usize::try_from(durable_count).unwrap_or(usize::MAX)) {
+        apply(&mut names, change);
+    }
     for node in names.values() {
         let Node::File(id) = node else { continue };
-        let inode = match kind {
-            CrashKind::Kill => tree.inode(*id).after_kill(),
-            CrashKind::Power => tree.inode(*id).after_power_loss(random),
-        };
-        next.inodes.insert(*id, inode);
+        next.inodes.insert(*id, tree.inode(*id).after_power_loss(random));
     }
     next.live.clone_from(&names);
     next.durable = names;

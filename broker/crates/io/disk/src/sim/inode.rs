@@ -61,11 +61,6 @@ impl Inode {
         }
     }
 
-    /// The content that the page cache keeps when only the process dies.
-    pub(super) fn after_kill(&self) -> Self {
-        Self { durable: self.content.clone(), unsynced: Vec::new(), ..self.clone() }
-    }
-
     /// The content after a power loss. Each unsynced change is independently kept, torn or lost.
     pub(super) fn after_power_loss(&self, random: &mut Random) -> Self {
         let mut content = self.durable.clone();

@@ -347,7 +347,7 @@ impl Disk for SimDisk {
 
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
         let existing = self.observe("open", path, |state| Ok(state.tree.file(path)))?;
-        let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate);
+        let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate | OpenMode::Direct);
         let inode = match existing {
             Some(inode) if mode != OpenMode::Truncate => inode,
             Some(inode) => {

@@ -54,6 +54,18 @@ impl Tree {
         path.parent().is_none() || self.live.get(path) == Some(&Node::Dir)
     }
 
+    /// The files that have a name, or may have one after a power loss.
+    pub(super) fn reachable(&self) -> impl Iterator<Item = u64> {
+        let added = self.pending.iter().filter_map(|change| match change {
+            NameChange::Add(_, node) => Some(node),
+            NameChange::Remove(_) | NameChange::Rename(..) => None,
+        });
+        self.durable.values().chain(added).filter_map(|node| match node {
+            Node::File(inode) => Some(*inode),
+            Node::Dir => None,
+        })
+    }
+
     /// Bytes of all named files.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes_of(self.live.values())

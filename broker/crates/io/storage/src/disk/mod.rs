@@ -8,8 +8,8 @@ mod unsynced;
 
 pub(crate) use barnabas_disk::FileLease;
 pub use barnabas_disk::{
-    Capacity, CrashKind, Disk, DiskError, DiskFile, Entry, Fault, FaultKind, Lock, Metadata,
-    OpenFiles, OpenMode, ReadMode, RealDisk, Severity, SimDisk, Volume,
+    Capacity, CrashKind, DIRECT_ALIGNMENT, Disk, DiskError, DiskFile, Entry, Fault, FaultKind,
+    Lock, Metadata, OpenFiles, OpenMode, ReadMode, RealDisk, Severity, SimDisk, Volume,
 };
 
 pub(crate) use self::file::{create_file, read_full, read_full_with, stage};

@@ -44,6 +44,8 @@ pub struct AppendInfo {
     pub log_end_offset: i64,
     /// Bytes appended.
     pub bytes: u64,
+    /// A batch belongs to a transaction.
+    pub is_transactional: bool,
     /// A segment was closed: a flush up to `first_offset` is due.
     pub rolled: bool,
 }
@@ -115,6 +117,7 @@ impl Log {
                 first_offset: before.first_offset,
                 max_timestamp: before.max_timestamp.max(info.max_timestamp),
                 bytes: before.bytes + info.bytes,
+                is_transactional: before.is_transactional || info.is_transactional,
                 rolled: before.rolled || info.rolled,
                 ..info
             }));
@@ -143,10 +146,10 @@ impl Log {
         if self.has_failed() {
             return Err(AppendError::Offline);
         }
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         self.update_list(&mut listing)?;
         let mut writer = self.writer.lock().unpoisoned();
-        self.unlist_truncated(&mut listing, 0, start)?;
+        self.unlist_truncated(&mut listing, 0, start, first.header.base_offset)?;
         self.start_at_locked(&mut writer, first.header.base_offset, now_ms)?;
         Ok(())
     }
@@ -331,6 +334,7 @@ fn summary(batches: &[PendingBatch<'_>], view: &View) -> Option<AppendInfo> {
         log_start_offset: view.start,
         log_end_offset: last.header.next_offset(),
         bytes: batches.iter().map(|batch| batch.header.size() as u64).sum(),
+        is_transactional: batches.iter().any(|batch| batch.header.is_transactional()),
         rolled: false,
     })
 }

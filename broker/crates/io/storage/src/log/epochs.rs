@@ -84,6 +84,15 @@ impl Log {
         self.change_epochs(|epochs| !are_kept && epochs.truncate_head(start))
     }
 
+    /// Like [`Log::truncate_epochs_below`], but leaves the file to the next flush. Opening a log
+    /// drops these epochs, too.
+    pub(super) fn forget_epochs_below(&self, start: i64) {
+        let mut epochs = self.epochs.lock().unpoisoned();
+        if !self.config().keeps_old_epochs() && epochs.cache.truncate_head(start) {
+            epochs.outdate(0);
+        }
+    }
+
     /// Records the epochs of appended batches. As with [`Log::assign_epoch`], the next flush writes
     /// the file.
     pub(super) fn record_epochs<'a>(&self, headers: impl Iterator<Item = &'a BatchHeader>) {

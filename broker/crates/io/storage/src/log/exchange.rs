@@ -119,8 +119,7 @@ impl Log {
         other.record_truncation();
         let (_flushing, _other_flushing) =
             (self.flushing.lock().unpoisoned(), other.flushing.lock().unpoisoned());
-        let (mut listing, mut other_listing) =
-            (self.listing.lock().unpoisoned(), other.listing.lock().unpoisoned());
+        let (mut listing, mut other_listing) = (self.listing(), other.listing());
         let (mut writer, mut other_writer) =
             (self.writer.lock().unpoisoned(), other.writer.lock().unpoisoned());
         let (mut epochs, mut other_epochs) =
@@ -134,6 +133,7 @@ impl Log {
             &mut *other.partition_dir.lock().unpoisoned(),
         );
         swap(&mut *listing, &mut *other_listing);
+        swap(&mut *self.durable(), &mut *other.durable());
         swap(&mut *writer, &mut *other_writer);
         swap(&mut *epochs, &mut *other_epochs);
         swap(&mut *producers, &mut *others);

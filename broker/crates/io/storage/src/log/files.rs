@@ -7,6 +7,7 @@ use super::OpenOptions;
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, Entry, OpenMode, PartitionDir};
 use crate::index::TxnIndex;
+use crate::journal::Bounds;
 use crate::marker::{Fingerprint, FoundMarker, Marker, SegmentList};
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
@@ -39,13 +40,20 @@ impl ScannedDir {
         self.segment_list().map_or(0, |list| list.synced)
     }
 
+    /// `bounds`, if they are those of this log.
+    #[must_use]
+    pub fn matching(&self, bounds: Option<Bounds>) -> Option<Bounds> {
+        bounds.filter(|bounds| self.marker.as_ref().is_some_and(|it| it.marker == bounds.marker))
+    }
+
     pub(super) fn segment_list(&self) -> Option<&SegmentList> {
         self.marker.as_ref()?.list.as_ref()
     }
 
     /// The stored log start offset. The checkpoint has no checksum, so the list takes precedence.
     pub(super) fn start_offset(&self, options: &OpenOptions) -> i64 {
-        self.segment_list().map_or(options.log_start_offset, |list| list.start)
+        let listed = self.segment_list().map_or(options.log_start_offset, |list| list.start);
+        self.matching(options.journaled).map_or(listed, |bounds| bounds.start.max(listed))
     }
 }
 

@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 
 use super::{AT_REST, IDLE, Log, LogError};
-use crate::disk::Severity;
 
 /// A log up to this size is replayed with one read, which is cheaper than reading a snapshot.
 const REPLAYED_BYTES_MAX: u64 = 4096;
@@ -44,15 +43,7 @@ impl Log {
             .and_then(|()| self.sync_newest_snapshot())
             .and_then(|()| self.sync_epochs())
             .and_then(|()| self.partition_dir().sync());
-        if let Err(error) = synced {
-            if self.is_deleted() {
-                return Err(LogError::Offline);
-            }
-            if !matches!(error.severity(), Severity::Full | Severity::Transient) {
-                self.fail();
-            }
-            return Err(error.into());
-        }
+        synced.map_err(|error| self.sync_failed(error))?;
         // After a concurrent truncation, these offsets may hold new, unsynced records.
         let _writer = self.writer.lock().unpoisoned();
         if self.truncations() == truncations {

@@ -2,9 +2,11 @@
 //! and leaves it durably before it is deleted, replaced or truncated.
 
 use std::ops::Range;
+use std::sync::MutexGuard;
 
-use barnabas_bugs::Unpoisoned;
+use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 
+use super::durable::{Durable, Tail};
 use super::{Log, LogError, View};
 use crate::disk::{DiskError, OpenMode, stage, write_atomically};
 use crate::file_names::{Suffix, file_name};
@@ -25,6 +27,17 @@ pub(super) struct Listing {
     is_partial: bool,
 }
 
+impl Listing {
+    /// The marker, if its file exists.
+    pub(super) fn marker(&self) -> Option<Marker> {
+        self.marker.filter(|_| self.has_file)
+    }
+
+    pub(super) fn start(&self) -> i64 {
+        self.start
+    }
+}
+
 impl Log {
     /// Makes the log start offset durable, and lists the segments that were flushed since the last
     /// call.
@@ -33,7 +46,7 @@ impl Log {
     ///
     /// Fails on a disk error. A failed sync fails the log.
     pub fn store_list(&self) -> Result<(), LogError> {
-        Ok(self.update_list(&mut self.listing.lock().unpoisoned())?)
+        Ok(self.update_list(&mut self.listing())?)
     }
 
     /// Like [`Log::store_list`], but leaves the list for a later call if the volume is full.
@@ -46,6 +59,20 @@ impl Log {
             Err(LogError::Disk(error)) if error.is_full() && !self.has_failed() => Ok(()),
             stored => stored,
         }
+    }
+
+    /// Makes the journal's entries stale, for a log that was opened although it has lost records.
+    ///
+    /// # Errors
+    ///
+    /// See [`Log::flush`].
+    pub fn accept_loss(&self) -> Result<(), LogError> {
+        self.sync_records()?;
+        Ok(self.renew_marker(&mut self.listing())?)
+    }
+
+    pub(super) fn listing(&self) -> MutexGuard<'_, Listing> {
+        self.stored.listing.lock().unpoisoned()
     }
 
     pub(super) fn update_list(&self, listing: &mut Listing) -> Result<(), DiskError> {
@@ -88,25 +115,49 @@ impl Log {
     }
 
     /// Announces that the segments from the base offset `from` on will be truncated or removed, and
-    /// that the log may then start as low as `start`. The caller holds the writer lock.
+    /// that the log may then end at `end` and start as low as `start`. The caller holds the writer
+    /// lock, and has synced the records that stay.
     pub(super) fn unlist_truncated(
         &self,
         listing: &mut Listing,
         from: i64,
         start: i64,
+        end: i64,
     ) -> Result<(), DiskError> {
         let view = self.view.lock().unpoisoned().clone();
-        let (start, synced) = (listing.start.max(view.start).min(start), listing.synced.min(from));
-        let is_still_true = listing.start <= start && listing.synced == synced;
-        if is_still_true && listing.start == start {
+        if self.durable_start() > listing.start {
+            // Only the journal has the start.
+            self.update_list(listing).or_else(|it| if it.is_full() { Ok(()) } else { Err(it) })?;
+        }
+        self.renew_marker(listing)?;
+        let (start, synced) = (listing.start.min(start), listing.synced.min(from));
+        if (listing.start, listing.synced) != (start, synced) {
+            match self.write_list(listing, &view, start, synced, 0..0) {
+                // The truncation frees space.
+                Err(error) if error.is_full() => self.remove_list(listing, start, synced),
+                written => written,
+            }?;
+        }
+        let end = self.durable_end().min(end);
+        *self.durable() = Durable { start: listing.start, end, journaled_end: 0, tail: None };
+        Ok(())
+    }
+
+    /// Durably renames the marker, so that no earlier entry of the journal is replayed.
+    fn renew_marker(&self, listing: &mut Listing) -> Result<(), DiskError> {
+        self.durable().tail = None;
+        let Some(old) = listing.marker.filter(|_| !is_seeded(Bug::ReplayTruncated)) else {
             return Ok(());
+        };
+        let (dir, new) = (self.partition_dir(), old.next());
+        if listing.has_file {
+            match dir.disk().rename(&dir.path(&old.file_name()), &dir.path(&new.file_name())) {
+                Err(error) if error.is_not_found() => listing.has_file = false,
+                renamed => renamed?,
+            }
         }
-        match self.write_list(listing, &view, start, synced, 0..0) {
-            Err(error) if error.is_full() && is_still_true => Ok(()),
-            // The truncation frees space.
-            Err(error) if error.is_full() => self.remove_list(listing, start, synced),
-            written => written,
-        }
+        listing.marker = Some(new);
+        self.sync_for_append(|| dir.sync())
     }
 
     /// Takes over the marker that the log was opened with, or creates `new`. Then lists the
@@ -116,10 +167,11 @@ impl Log {
         found: Option<&FoundMarker>,
         new: Option<Marker>,
         were_rebuilt: bool,
+        is_clean: bool,
     ) -> Result<(), DiskError> {
         let Some(new) = new else { return Ok(()) };
         let view = self.view.lock().unpoisoned().clone();
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         let stored = found.and_then(|found| found.list.as_ref());
         let first_unsynced = view.segments[view.floor(self.recovery_point())].base();
         let kept = stored.map(|list| list.synced).filter(|synced| *synced <= first_unsynced);
@@ -154,15 +206,19 @@ impl Log {
             Ok(()) => {
                 (listing.start, listing.synced) = (view.start, synced);
                 (listing.has_file, listing.is_partial) = (true, false);
-                Ok(())
             }
             // A list that claims more than the log has would count as a loss at the next start.
             Err(error) if error.is_full() && listing.synced <= synced => {
-                self.unlist_all(&mut listing)
+                self.unlist_all(&mut listing)?;
             }
-            Err(error) if error.is_full() => self.remove_list(&mut listing, 0, synced),
-            Err(error) => Err(error),
+            Err(error) if error.is_full() => self.remove_list(&mut listing, 0, synced)?,
+            Err(error) => return Err(error),
         }
+        let (segment, position) = (view.active().base(), view.active().size());
+        let marker = listing.marker().filter(|_| is_clean && found.is_some());
+        let tail = marker.map(|marker| Tail { marker, segment, position });
+        *self.durable() = Durable { start: listing.start, end: 0, journaled_end: view.end, tail };
+        Ok(())
     }
 
     /// Creates the file without a sync, so that the first start with many logs stays quick. If a
@@ -198,6 +254,8 @@ impl Log {
             dir.sync()
         })?;
         *listing = Listing { has_file: true, start, synced, is_partial: false, ..*listing };
+        let mut durable = self.durable();
+        durable.start = durable.start.max(start);
         Ok(())
     }
 
@@ -225,7 +283,7 @@ impl Log {
     /// Drops the segments from the list, which needs no space.
     fn unlist_all(&self, listing: &mut Listing) -> Result<(), DiskError> {
         listing.is_partial = true;
-        let Some(marker) = listing.marker.filter(|_| listing.has_file) else { return Ok(()) };
+        let Some(marker) = listing.marker() else { return Ok(()) };
         let dir = self.partition_dir();
         let file = dir.disk().open(&dir.path(&marker.file_name()), OpenMode::Create)?;
         file.truncate(file.size()?.min(HEADER_BYTES as u64))?;
@@ -235,7 +293,7 @@ impl Log {
     /// Leaves the log without a list until there is space for one.
     fn remove_list(&self, listing: &mut Listing, start: i64, synced: i64) -> Result<(), DiskError> {
         let dir = self.partition_dir();
-        if let Some(marker) = listing.marker.filter(|_| listing.has_file) {
+        if let Some(marker) = listing.marker() {
             dir.disk().remove_file(&dir.path(&marker.file_name()))?;
         }
         *listing = Listing { has_file: false, start: listing.start.min(start), synced, ..*listing };

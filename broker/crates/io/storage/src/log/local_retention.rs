@@ -38,7 +38,7 @@ impl Log {
         drop(writer);
         let Some(last) = uploaded.checked_sub(1) else { return Ok(0) };
         let prepared = self.prepare_local_start(&view, view.end_of(last), truncations);
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         let first = Arc::clone(&self.view.lock().unpoisoned().segments[0]);
         // After a concurrent truncation, errors only mean that files have changed.
         if self.truncations() != truncations

@@ -8,6 +8,7 @@ mod append;
 mod clean;
 mod convert;
 mod crossing;
+mod durable;
 mod epochs;
 mod error;
 mod exchange;
@@ -45,6 +46,8 @@ use barnabas_wire::Uuid;
 
 pub use self::append::{AppendInfo, Appended};
 pub use self::clean::{CleanOptions, Cleaned, Pace};
+use self::durable::Durable;
+pub use self::durable::SyncPlan;
 pub use self::error::{AppendError, CleanError, LogError, ReadError};
 pub use self::exchange::{Copied, CopyError};
 pub use self::export::{ExportRequest, LogSlice};
@@ -86,7 +89,7 @@ pub struct Log {
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
     /// Boxed to keep a replica in its allocator size class.
-    listing: Box<Mutex<Listing>>,
+    stored: Box<Stored>,
     /// Held by every mutation.
     writer: DiskMutex<Writer>,
     config: ArcSwap<LogConfig>,
@@ -115,6 +118,14 @@ pub struct Log {
     deleted: AtomicBool,
     /// Activity since the last idle check: [`AT_REST`], [`IDLE`] or [`USED`].
     in_use: AtomicU8,
+}
+
+/// What a log has on disk.
+#[derive(Debug, Default)]
+struct Stored {
+    listing: Mutex<Listing>,
+    /// Taken after all other locks.
+    durable: Mutex<Durable>,
 }
 
 #[derive(Debug, Default)]

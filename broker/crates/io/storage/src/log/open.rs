@@ -42,14 +42,15 @@ impl Log {
     ) -> Result<Self, LogError> {
         let partition_dir = Arc::new(PartitionDir::new(Arc::clone(disk), options.dir.clone()));
         let adds_topic_id = scanned.metadata.is_none() && options.topic_id.is_some();
-        if options.clean_shutdown && !adds_topic_id {
+        let is_clean = options.clean_shutdown && !adds_topic_id;
+        if is_clean {
             partition_dir.assume_clean();
         }
         let found_marker = options.marker.and(scanned.marker.as_ref());
         let list = found_marker.and_then(|found| found.list.as_ref());
-        if let Some(list) = list {
+        if found_marker.is_some() {
             options.log_start_offset = scanned.start_offset(&options);
-            options.recovery_point = options.recovery_point.max(list.synced);
+            options.recovery_point = options.recovery_point.max(scanned.synced_offset());
         }
         let found = clean_up(&partition_dir, &scanned.entries, found_marker.map(|it| it.marker))?;
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
@@ -75,7 +76,7 @@ impl Log {
         log.topic_id = topic_id;
         log.local_from = AtomicI64::new(local_from);
         log.has_remote_file = AtomicBool::new(remote.is_some());
-        log.open_list(found_marker, new_marker, were_rebuilt)?;
+        log.open_list(found_marker, new_marker, were_rebuilt, is_clean)?;
         if has_unsynced_gap {
             log.flush_all()?;
         }
@@ -95,7 +96,7 @@ impl Log {
             topic_id: None,
             cleaning: Mutex::new(()),
             flushing: Mutex::new(()),
-            listing: Box::default(),
+            stored: Box::default(),
             writer: DiskMutex::new(Writer { snapshot: opened.snapshot, ..writer }),
             config: arc_swap::ArcSwap::from_pointee(options.config),
             epochs: DiskMutex::new(Epochs {

@@ -6,6 +6,7 @@ use barnabas_wire::Uuid;
 
 use crate::config::LogConfig;
 use crate::directory::TopicPartition;
+use crate::journal::Bounds;
 use crate::marker::Marker;
 
 /// The configuration and checkpointed state needed to open a log.
@@ -24,6 +25,8 @@ pub struct OpenOptions {
     pub marker: Option<Marker>,
     /// From the log-start checkpoint, else 0. The segment list overrides it.
     pub log_start_offset: i64,
+    /// From the journal. Ignored unless the log has their marker.
+    pub journaled: Option<Bounds>,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,
     /// The log must reach this offset, or else fails to open and keeps its records.
@@ -47,6 +50,7 @@ impl OpenOptions {
             config: LogConfig::default(),
             marker: None,
             log_start_offset: 0,
+            journaled: None,
             recovery_point: 0,
             required_end: 0,
             is_never_compacted: false,

@@ -70,12 +70,12 @@ impl Log {
         if !(0..=end).contains(&log_start) {
             return Err(LogError::OutOfRange { offset: log_start, start: 0, end });
         }
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         let mut writer = self.writer.lock().unpoisoned();
         if self.has_failed() {
             return Err(LogError::Offline);
         }
-        self.unlist_truncated(&mut listing, 0, log_start)?;
+        self.unlist_truncated(&mut listing, 0, log_start, log_start)?;
         self.remove_crossing()?;
         if self.end_offset() >= end {
             self.start_at_locked(&mut writer, log_start, now_ms)?;

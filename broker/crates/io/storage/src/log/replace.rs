@@ -102,7 +102,7 @@ impl Log {
         truncations: u64,
         now_ms: i64,
     ) -> Result<bool, CleanError> {
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         let view = self.view.lock().unpoisoned().clone();
         let first = view.floor(old[0].base());
         let now = view.segments.get(first..first + old.len()).unwrap_or_default();

@@ -73,7 +73,7 @@ impl Log {
             let Ok(guard) = self.cleaning.try_lock() else { return Ok(DeletedSegments::default()) };
             cleaning = Some(guard);
         }
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         if cleaning.is_some() && !self.has_remote() {
             let _writer = self.writer.lock().unpoisoned();
             self.remove_remote_file()?;

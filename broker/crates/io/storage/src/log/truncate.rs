@@ -26,7 +26,7 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn truncate_to(&self, offset: i64, now_ms: i64) -> Result<bool, LogError> {
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         let mut writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         if offset >= view.end {
@@ -52,7 +52,8 @@ impl Log {
         {
             return Err(LogError::OutOfRange { offset, start: view.start, end: view.end });
         }
-        self.unlist_truncated(&mut listing, last.base(), end)?;
+        self.sync_kept(&retained)?;
+        self.unlist_truncated(&mut listing, last.base(), end, end)?;
         *self.view.lock().unpoisoned() =
             View { segments: retained, start: view.start.min(end), end };
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
@@ -96,7 +97,7 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn truncate_fully_and_start_at(&self, offset: i64, now_ms: i64) -> Result<(), LogError> {
-        let mut listing = self.listing.lock().unpoisoned();
+        let mut listing = self.listing();
         Ok(self.restart_at(&mut listing, &mut self.writer.lock().unpoisoned(), offset, now_ms)?)
     }
 
@@ -143,7 +144,7 @@ impl Log {
             view.start = offset;
         }
         self.high_watermark.fetch_max(offset, Ordering::AcqRel);
-        self.truncate_epochs_below(offset)?;
+        self.forget_epochs_below(offset);
         self.producers.lock().unpoisoned().truncate_head(offset);
         Ok(true)
     }
@@ -155,7 +156,7 @@ impl Log {
         offset: i64,
         now_ms: i64,
     ) -> Result<(), DiskError> {
-        self.unlist_truncated(listing, 0, offset)?;
+        self.unlist_truncated(listing, 0, offset, offset)?;
         self.start_at_locked(writer, offset, now_ms)
     }
 

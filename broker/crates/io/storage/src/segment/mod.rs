@@ -222,6 +222,21 @@ impl Segment {
         due.into_iter().try_for_each(DueSync::run)
     }
 
+    /// Makes the `.log` file durable. `is_forced` syncs it even if another sync has begun.
+    pub(crate) fn sync_records(&self, is_forced: bool) -> Result<(), DiskError> {
+        let mut state = self.state.lock().unpoisoned();
+        let due = if state.unsynced.needs_sync(&self.partition_dir) {
+            let opened = self.opened()?;
+            std::mem::take(&mut state.unsynced).due(&self.partition_dir, opened)
+        } else if is_forced {
+            DueSync::File(self.file()?)
+        } else {
+            DueSync::None
+        };
+        drop(state);
+        due.run()
+    }
+
     /// Writes out the index entries in memory.
     pub(crate) fn write_indexes(&self) -> Result<(), DiskError> {
         self.state.lock().unpoisoned().write_indexes(&self.partition_dir)

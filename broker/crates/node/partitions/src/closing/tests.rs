@@ -21,6 +21,8 @@ const PARTITIONS: i32 = 200;
 fn start(disk: &SimDisk) -> Arc<Partitions> {
     disk.create_dir(Path::new(DIR)).unwrap();
     let dir = LogDir::open(Arc::new(disk.clone()), Path::new(DIR), Uuid([7; 16]), 1).unwrap();
+    // Rounds would add their operations to those that the tests count.
+    dir.syncs.stop();
     let config =
         Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
     let clock = Arc::new(SystemClock::default());

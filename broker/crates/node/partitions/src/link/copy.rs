@@ -127,15 +127,18 @@ impl Replica {
         } else {
             self.store(&records, leader_epoch, clock)
         };
-        if stored.is_err() {
-            self.log.drop_empty_epoch();
+        match &stored {
+            Ok(Some(info)) => {
+                self.appended(&mut self.core_mut(), info, clock.monotonic_ms())?;
+                self.after_append(info, &self.settings());
+            }
+            Ok(None) => {}
+            Err(_) => {
+                self.log.drop_empty_epoch();
+                self.stored_in_part(length as u64, clock);
+            }
         }
-        let mut core = self.core_mut();
-        // A failed append may have stored its first batches.
-        if self.log.end_offset() > core.end_offset() {
-            core.appended(self.log.end_offset(), length as u64, clock.monotonic_ms());
-        }
-        drop((core, appending));
+        drop(appending);
         waiters.mark_lagging(self);
         match stored {
             Ok(_) => rejected,
@@ -176,6 +179,7 @@ impl Replica {
             core.log_start_moved(self.log.start_offset());
             core.synced(self.log.recovery_point(), clock.monotonic_ms());
             drop(core);
+            self.request_sync();
             self.interrupt_produces();
             waiters.mark_lagging(self);
             skipped

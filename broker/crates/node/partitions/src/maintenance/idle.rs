@@ -7,7 +7,7 @@ use barnabas_storage::LogError;
 use crate::{LogDir, Partitions, Replica};
 
 /// Number of logs from which one volume-wide sync is faster than syncing each.
-const VOLUME_SYNC_MIN_LOGS: usize = 32;
+pub(crate) const VOLUME_SYNC_MIN_LOGS: usize = 32;
 
 /// Makes idle logs durable.
 pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Replica>]) {

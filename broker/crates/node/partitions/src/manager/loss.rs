@@ -16,6 +16,9 @@ pub(super) enum Loss {
     Segment(i64),
     #[error("the log ends at offset {end}, but was synced up to {synced}")]
     End { end: i64, synced: i64 },
+    /// The loss is above the recovery point, as after a crash on a disk that ignores flushes.
+    #[error("the log ends at offset {end}, but was durable up to {durable}")]
+    Tail { end: i64, durable: i64 },
 }
 
 /// The action to take for an incomplete log.
@@ -49,6 +52,15 @@ pub(super) fn loss_action(
     let is_last = partition.replicas.iter().copied().all(is_lost)
         && (partition.replicas == [me] || is_cleanly_electable(partition, me));
     if is_last || (allows_unclean && is_active) { LossAction::Accept } else { LossAction::Wait }
+}
+
+/// Chooses the action for a [`Loss::Tail`] where [`loss_action`] waits. The last leader resumes once
+/// no other replica is eligible, as it would after any crash without durable acknowledgements.
+pub(super) fn tail_action(partition: &PartitionImage, me: i32) -> LossAction {
+    let is_last = partition.directory(me) == Some(Uuid::LOST_DIR)
+        && is_cleanly_electable(partition, me)
+        && partition.isr.iter().chain(&partition.elr).all(|broker| *broker == me);
+    if is_last { LossAction::Accept } else { LossAction::Wait }
 }
 
 /// Chooses the action for records without a topic id, which may be those of a deleted topic. They
@@ -111,6 +123,15 @@ mod tests {
         assert_eq!(loss_action(&leaderless(&[LOST]), 0, false, true), LossAction::Accept);
         assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 0, false, true), LossAction::Accept);
         assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 1, false, true), LossAction::Wait);
+    }
+
+    #[test]
+    fn last_leader_with_lost_tail_waits_only_for_eligible_replicas() {
+        let partition = leaderless(&[LOST, ONLINE]);
+        assert_eq!(tail_action(&partition, 0), LossAction::Accept);
+        assert_eq!(tail_action(&PartitionImage { elr: vec![1], ..partition }, 0), LossAction::Wait);
+        assert_eq!(tail_action(&leaderless(&[LOST, LOST]), 1), LossAction::Wait);
+        assert_eq!(tail_action(&leaderless(&[ONLINE, ONLINE]), 0), LossAction::Wait);
     }
 
     #[test]

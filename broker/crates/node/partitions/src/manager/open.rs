@@ -19,7 +19,9 @@ use barnabas_storage::{Disk, DiskError, Log, LogError, Marker, OpenOptions, Scan
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
-use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action, unidentified_action};
+use super::loss::{
+    Loss, LossAction, is_cleanly_electable, loss_action, tail_action, unidentified_action,
+};
 use super::removal::purge_checkpoints;
 use super::{Partitions, role_of};
 use crate::directory::Claim;
@@ -72,8 +74,16 @@ struct OpenJob {
     /// The metadata assigns the replica to the lost directory.
     is_reported: bool,
     loss_action: LossAction,
+    /// Applies if the log ends too early, but not below its checkpointed recovery point.
+    tail_action: LossAction,
     /// Applies if the log has records but no topic id.
     unidentified_action: LossAction,
+}
+
+impl OpenJob {
+    fn action_for(&self, loss: Loss) -> LossAction {
+        if matches!(loss, Loss::Tail { .. }) { self.tail_action } else { self.loss_action }
+    }
 }
 
 /// Why a log was not opened.
@@ -130,8 +140,8 @@ impl Partitions {
         for (opening, choice) in logs {
             let job = self.job(&opening, choice, &dir);
             // Recovering the log again would only find the same end.
-            if job.loss_action == LossAction::Wait
-                && let Some(loss) = self.unopened.loss(&opening.key)
+            if let Some(loss) = self.unopened.loss(&opening.key)
+                && job.action_for(loss) == LossAction::Wait
             {
                 self.on_open_failed(&opening, &dir, &OpenError::Incomplete(loss));
             } else {
@@ -204,7 +214,7 @@ impl Partitions {
                          unclean leader election"
                     );
                 }
-                if matches!(loss, Loss::End { .. }) {
+                if matches!(loss, Loss::End { .. } | Loss::Tail { .. }) {
                     self.unopened.record_loss(key, *loss);
                 }
                 // The action also depends on topic configs and fencing, whose changes do not
@@ -403,6 +413,10 @@ impl Partitions {
             now_ms: self.clock.wall_ms(),
             is_reported: opening.directory == Some(Uuid::LOST_DIR),
             loss_action: self.loss_action(opening),
+            tail_action: match self.loss_action(opening) {
+                LossAction::Wait if self.has_started() => tail_action(&opening.image, self.node_id),
+                action => action,
+            },
             // Before this process is registered, the metadata may be old.
             unidentified_action: if self.has_started() {
                 unidentified_action(&opening.image, self.node_id, is_offline)
@@ -444,9 +458,11 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         checkpoints.remove_durably(&job.partition)?;
     }
     let checkpointed = checkpoints.offsets_for(&job.partition);
-    let listed = found.as_ref().map_or(0, ScannedDir::synced_offset);
-    let synced = checkpointed.recovery_point.max(listed);
     let was_closed = found.is_some() && job.found.as_ref().is_some_and(|claim| !claim.is_copy);
+    let journaled = match found {
+        Some(_) => job.dir.old_journals.bounds(&job.partition, checkpointed.durable())?,
+        None => None,
+    };
     let options = OpenOptions {
         dir,
         partition: job.partition.clone(),
@@ -454,17 +470,14 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         config: (*job.settings.log).clone(),
         marker: Some(Marker::from_random(machine::random())),
         log_start_offset: checkpointed.log_start,
-        recovery_point: checkpointed.durable().max(listed),
-        required_end: if job.loss_action == LossAction::Wait { synced } else { 0 },
+        journaled,
+        recovery_point: checkpointed.durable(),
+        required_end: 0,
         is_never_compacted: false,
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
     };
-    // Without a checkpoint, a recovery by 0.3.0 would mistake compaction gaps for lost records.
-    let needs_checkpoint =
-        !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
-    let (disk, recovery_point) = (&job.dir.disk, options.recovery_point);
-    let is_strict = options.clean_shutdown || job.is_reported;
+    let (disk, is_strict) = (&job.dir.disk, options.clean_shutdown || job.is_reported);
     if was_closed
         && let Some(scanned) = &mut found
         && let Some(base) = Log::missing_segment(disk.as_ref(), &options, scanned, is_strict)?
@@ -477,30 +490,65 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         }
         Log::keep_start(disk, &options, scanned, base)?;
     }
-    let opened = match &found {
-        Some(scanned) => Log::open_scanned(disk, options, scanned),
-        None => Log::open(disk, options),
-    };
-    let log = opened.map_err(|error| match error {
-        // A crash between a truncation and its checkpoint looks the same. It happens to followers
-        // only, which lose nothing by being reported.
-        LogError::Incomplete(end) => OpenError::from(Loss::End { end, synced }),
-        error => error.into(),
-    })?;
+    let log = recover(job, options, found.as_ref(), checkpointed.recovery_point)?;
     // Share one copy between the logs.
     log.set_config(Arc::clone(&job.settings.log));
-    let end = log.end_offset();
-    if synced > end {
-        check_loss_allowed(job, Loss::End { end, synced })?;
+    checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
+    // The replica acknowledges whatever it has. After a crash, some may be in the page cache only.
+    if job.dir.old_journals.was_volume_synced {
+        log.assume_synced();
+    } else if log.durable_end() < log.end_offset() {
+        log.sync_records()?;
+    }
+    Ok(log)
+}
+
+/// Opens the log, and checks its end against the `checkpointed` recovery point, the segment list
+/// and the journal.
+fn recover(
+    job: &OpenJob,
+    options: OpenOptions,
+    found: Option<&ScannedDir>,
+    checkpointed: i64,
+) -> Result<Log, OpenError> {
+    let listed = found.map_or(0, ScannedDir::synced_offset);
+    let journaled = found.and_then(|it| it.matching(options.journaled)).map_or(0, |it| it.end);
+    let durable = checkpointed.max(listed).max(journaled);
+    // A crash between a truncation and its checkpoint looks like a loss. It happens to followers
+    // only, which lose nothing by being reported.
+    let loss = |end| {
+        if end < checkpointed {
+            Loss::End { end, synced: checkpointed }
+        } else {
+            Loss::Tail { end, durable }
+        }
+    };
+    let required_end = match (job.tail_action, job.loss_action) {
+        (LossAction::Wait, _) => durable,
+        (_, LossAction::Wait) => checkpointed,
+        _ => 0,
+    };
+    // Without a checkpoint, a recovery by 0.3.0 would mistake compaction gaps for lost records.
+    let needs_checkpoint =
+        !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
+    let recovery_point = options.recovery_point.max(listed);
+    let options = OpenOptions { required_end, ..options };
+    let opened = match found {
+        Some(scanned) => Log::open_scanned(&job.dir.disk, options, scanned),
+        None => Log::open(&job.dir.disk, options),
+    };
+    let log = opened.map_err(|error| match error {
+        LogError::Incomplete(end) => OpenError::from(loss(end)),
+        error => error.into(),
+    })?;
+    let (end, checkpoints) = (log.end_offset(), &job.dir.checkpoints);
+    if end < durable {
+        check_loss_allowed(job, loss(end))?;
+        log.accept_loss()?;
         checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
     }
     if needs_checkpoint && log.recovery_point() > recovery_point {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
-    }
-    checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
-    if job.settings.syncs_every_append() {
-        // After a process crash, records may exist only in the page cache.
-        log.flush_all()?;
     }
     Ok(log)
 }
@@ -508,7 +556,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
 /// Fails unless the job may open an incomplete log.
 fn check_loss_allowed(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
     let partition = &job.key;
-    match job.loss_action {
+    match job.action_for(loss) {
         LossAction::Wait => return Err(loss),
         LossAction::Replicate => {
             tracing::warn!(%partition, %loss, "replicating an incomplete log again");

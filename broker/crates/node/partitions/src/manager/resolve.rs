@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::image::{ConfigResource, PartitionImage};
+use barnabas_metadata::image::{ConfigResource, PartitionImage, SCHEMAS_TOPIC, is_internal};
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::restore::suspends_retention;
 use barnabas_metadata::{FormatVersion, Image, LiveConfig, NodeSoftware};
@@ -60,12 +60,16 @@ impl<'a> Resolver<'a> {
         Some(LinkSettings { access, epoch_floor, cutover_offset, seal })
     }
 
+    /// Whether the topic's settings may differ from the defaults.
     pub(super) fn has_overrides(&self, topic: &str) -> bool {
-        self.image.configs.get(&ConfigResource::topic(topic)).is_some()
+        is_internal(topic)
+            || topic == SCHEMAS_TOPIC
+            || self.image.configs.get(&ConfigResource::topic(topic)).is_some()
     }
 
     pub(super) fn resolve(&self, topic: &str, link: Option<LinkSettings>) -> Settings {
         let mut config = self.live.topic_of(self.image, topic);
+        config.durable_acks = config.is_durable(topic);
         // Until the topic is released, only the seal records the cut-over offset.
         let is_sealing = link.is_some_and(|link| link.access == TopicAccess::Sealing);
         if is_sealing || suspends_retention(self.image) {

@@ -1,5 +1,5 @@
-//! The state machine that replaces a log with its copy. The copy must have all records and be at
-//! least as durable, and appends must be blocked.
+//! The state machine that replaces a log with its copy. The copy must have all records and be
+//! durable, and appends must be blocked.
 
 /// One replacement attempt. Appends are blocked only in its last phase.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,19 +16,6 @@ pub(super) enum Event {
     Copied { caught_up: bool },
     /// Appends, truncation and cleaning are blocked until the attempt ends.
     AppendsHeld,
-}
-
-/// External state, sampled after the event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Conditions {
-    /// The move must stop.
-    pub(super) is_interrupted: bool,
-    /// Each append is durable before it is acknowledged.
-    pub(super) syncs_every_append: bool,
-    /// The copy is durable below this offset.
-    pub(super) copy_recovery_point: i64,
-    /// The log is durable below this offset.
-    pub(super) log_recovery_point: i64,
 }
 
 /// The next action.
@@ -50,29 +37,24 @@ impl Replacing {
     /// Most of the copy is made durable before appends have to wait.
     pub(super) const FIRST: Action = Action::Sync;
 
-    pub(super) fn step(&mut self, event: Event, now: Conditions) -> Action {
+    /// `is_interrupted` says that the move must stop.
+    pub(super) fn step(&mut self, event: Event, is_interrupted: bool) -> Action {
         match event {
             Event::Synced if self.are_appends_held => Action::Replace,
             Event::Synced => Action::Copy,
             Event::Copied { caught_up: true } if !self.are_appends_held => Action::HoldAppends,
-            Event::Copied { caught_up: true } => {
-                // Records acknowledged as durable must stay durable, even if the log is being
-                // synced now.
-                let is_less_durable = now.copy_recovery_point < now.log_recovery_point;
-                let must_sync = now.syncs_every_append || is_less_durable;
-                if must_sync { Action::Sync } else { Action::Replace }
-            }
+            Event::Copied { caught_up: true } => Action::Sync,
             Event::Copied { caught_up: false } if self.are_appends_held => Action::Abort,
             Event::AppendsHeld => {
                 self.are_appends_held = true;
-                Self::copy_unless_interrupted(now)
+                Self::copy_unless(is_interrupted)
             }
-            Event::Copied { caught_up: false } => Self::copy_unless_interrupted(now),
+            Event::Copied { caught_up: false } => Self::copy_unless(is_interrupted),
         }
     }
 
-    fn copy_unless_interrupted(now: Conditions) -> Action {
-        if now.is_interrupted { Action::Abort } else { Action::Copy }
+    fn copy_unless(is_interrupted: bool) -> Action {
+        if is_interrupted { Action::Abort } else { Action::Copy }
     }
 }
 
@@ -84,23 +66,12 @@ mod tests {
     #[derive(Clone, Copy, Debug, Default)]
     struct Logs {
         log_end: i64,
-        log_synced: i64,
         copy_end: i64,
         copy_synced: i64,
         are_appends_held: bool,
-        syncs_every_append: bool,
     }
 
     impl Logs {
-        fn conditions(&self, is_interrupted: bool) -> Conditions {
-            Conditions {
-                is_interrupted,
-                syncs_every_append: self.syncs_every_append,
-                copy_recovery_point: self.copy_synced,
-                log_recovery_point: self.log_synced,
-            }
-        }
-
         /// Executes the action; `None` if it was final.
         fn execute(&mut self, action: Action) -> Option<Event> {
             match action {
@@ -117,9 +88,7 @@ mod tests {
                 Action::Replace => {
                     assert!(self.are_appends_held, "{self:?}");
                     assert_eq!(self.copy_end, self.log_end, "{self:?}");
-                    assert!(self.copy_synced >= self.log_synced, "{self:?}");
-                    let all = !self.syncs_every_append || self.copy_synced == self.copy_end;
-                    assert!(all, "{self:?}");
+                    assert_eq!(self.copy_synced, self.copy_end, "{self:?}");
                     return None;
                 }
                 Action::Abort => return None,
@@ -128,7 +97,7 @@ mod tests {
         }
     }
 
-    /// Explores all interleavings with appends, log syncs and interruptions. Returns the number
+    /// Explores all interleavings with appends and interruptions. Returns the number
     /// that replaced the log.
     fn explore(mut logs: Logs, replacing: Replacing, action: Action, steps: u32) -> u32 {
         if steps == 0 {
@@ -138,14 +107,12 @@ mod tests {
             return u32::from(action == Action::Replace);
         };
         let mut replaced = 0;
-        for change in 0..4 {
+        for change in 0..3 {
             let (mut logs, mut replacing) = (logs, replacing);
-            match change {
-                1 if !logs.are_appends_held => logs.log_end += 1,
-                2 => logs.log_synced = logs.log_end,
-                _ => {}
+            if change == 1 && !logs.are_appends_held {
+                logs.log_end += 1;
             }
-            let next = replacing.step(event, logs.conditions(change == 3));
+            let next = replacing.step(event, change == 2);
             replaced += explore(logs, replacing, next, steps - 1);
         }
         replaced
@@ -153,21 +120,18 @@ mod tests {
 
     #[test]
     fn replacement_preserves_records_and_durability() {
-        for syncs_every_append in [false, true] {
-            let logs = Logs { log_end: 2, syncs_every_append, ..Logs::default() };
-            let replaced = explore(logs, Replacing::default(), Replacing::FIRST, 9);
-            assert!(replaced > 0, "the log was never replaced");
-        }
+        let logs = Logs { log_end: 2, ..Logs::default() };
+        let replaced = explore(logs, Replacing::default(), Replacing::FIRST, 9);
+        assert!(replaced > 0, "the log was never replaced");
     }
 
     #[test]
     fn lagging_copy_does_not_block_appends() {
         let mut replacing = Replacing::default();
-        let now = Logs::default().conditions(false);
-        assert_eq!(replacing.step(Event::Synced, now), Action::Copy);
-        assert_eq!(replacing.step(Event::Copied { caught_up: false }, now), Action::Copy);
-        assert_eq!(replacing.step(Event::Copied { caught_up: true }, now), Action::HoldAppends);
-        assert_eq!(replacing.step(Event::AppendsHeld, now), Action::Copy);
-        assert_eq!(replacing.step(Event::Copied { caught_up: false }, now), Action::Abort);
+        assert_eq!(replacing.step(Event::Synced, false), Action::Copy);
+        assert_eq!(replacing.step(Event::Copied { caught_up: false }, false), Action::Copy);
+        assert_eq!(replacing.step(Event::Copied { caught_up: true }, false), Action::HoldAppends);
+        assert_eq!(replacing.step(Event::AppendsHeld, false), Action::Copy);
+        assert_eq!(replacing.step(Event::Copied { caught_up: false }, false), Action::Abort);
     }
 }

@@ -18,7 +18,9 @@ fn append(partitions: &Partitions) -> Produced {
     let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.append(clock.wall_ms(), None, None);
-    replica.produce(&builder.build().parts().concat().into(), false, true, clock).unwrap()
+    let produced = replica.produce(&builder.build().to_bytes(), false, true, clock).unwrap();
+    replica.sync(clock).unwrap();
+    produced
 }
 
 fn wait(replica: &Replica, interest: Interest, missing_bytes: u64) -> (Watch, Alarm) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError};
 use barnabas_partitions::follower::FetchSource;
-use barnabas_partitions::{PartitionError, PartitionKey, Replica, Replicated};
+use barnabas_partitions::{PartitionError, PartitionKey, Replica, Replicated, RoundStart};
 use barnabas_replication::{
     FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch, NodeId,
     Partition, PartitionFetchOutcome, SessionFailure,
@@ -19,6 +19,7 @@ use barnabas_wire::{ErrorCode, Records, VersionRange};
 use futures::future::OptionFuture;
 
 use super::bootstrap::{self, Trigger};
+use super::durable::{self, SYNC_POLL_MS};
 use super::failure::handle_log_error;
 use super::reset;
 use super::stall::Stall;
@@ -76,11 +77,13 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
             epoch = *epochs.borrow_and_update();
         }
         report_cleaned(&node, &source);
+        let release_ms = holds.release(&node, &source, node.clock.monotonic_ms());
+        let planned = durable::plan(&node, &source).await;
         let sent_ms = node.clock.monotonic_ms();
-        let release_ms = holds.release(&node, &source, sent_ms);
-        let planned = source.core().request(sent_ms);
         let Some(planned) = planned else {
-            let deadline = source.core().next_deadline().into_iter().chain(release_ms).min();
+            let poll_ms = source.core().is_syncing().then(|| sent_ms + i64::from(SYNC_POLL_MS));
+            let deadline = [source.core().next_deadline(), release_ms, poll_ms];
+            let deadline = deadline.into_iter().flatten().min();
             if deadline.is_none() {
                 stall.end();
                 // An additional fetcher may stay unused for long.
@@ -291,9 +294,10 @@ fn request(
             topic.partitions.push(key.partition);
         }
     }
+    let wait_max_ms = if source.core().is_syncing() { SYNC_POLL_MS } else { i32::MAX };
     FetchRequest {
         replica_state: ReplicaState { replica_id: node.cluster.identity.node_id, replica_epoch },
-        max_wait_ms: settings.fetch_wait_max_ms,
+        max_wait_ms: settings.fetch_wait_max_ms.min(wait_max_ms),
         min_bytes: settings.fetch_min_bytes,
         max_bytes: source.scale(|scale| scale.max_bytes()).unwrap_or(settings.response_max_bytes),
         session_id: planned.session_id,
@@ -354,6 +358,8 @@ fn handle_partitions(
 ) {
     let now_ms = node.clock.monotonic_ms();
     source.core().on_session_response(response.session_id);
+    // Dropped after the last append, so that all share one round of syncs.
+    let mut rounds = Vec::new();
     for topic in response.responses {
         for data in topic.partitions {
             let key = PartitionKey { topic: topic.topic_id, partition: data.partition_index };
@@ -368,7 +374,7 @@ fn handle_partitions(
             if let Some((requested, task)) = decided
                 && let Some(replica) = node.replicas.partitions.get(&key)
             {
-                execute(node, source, &replica, requested, task, data);
+                execute(node, source, &replica, requested, task, data, &mut rounds);
             }
         }
     }
@@ -381,6 +387,7 @@ fn execute(
     requested: FetchPosition,
     task: FetchTask,
     data: PartitionData,
+    rounds: &mut Vec<RoundStart>,
 ) {
     match task {
         FetchTask::Store | FetchTask::Bootstrap | FetchTask::Reset
@@ -394,7 +401,7 @@ fn execute(
             {
                 bootstrap::start(node, source, Arc::clone(replica), requested, Trigger::EmptyLog);
             } else {
-                store(node, source, replica, requested, data);
+                store(node, source, replica, requested, data, rounds);
             }
         }
         FetchTask::Bootstrap => {
@@ -415,6 +422,7 @@ fn store(
     replica: &Arc<Replica>,
     requested: FetchPosition,
     data: PartitionData,
+    rounds: &mut Vec<RoundStart>,
 ) {
     let leader_epoch = requested.leader_epoch;
     let records = match data.records {
@@ -430,7 +438,8 @@ fn store(
         removal_bound: data.removal_bound,
     };
     match replica.append_replicated(&sent, node.clock.as_ref()) {
-        Ok((position, bytes)) => {
+        Ok((position, bytes, round)) => {
+            rounds.push(round);
             node.monitoring.metrics.replicas.bytes_in.inc_by(bytes);
             let local_id = NodeId(node.cluster.identity.node_id);
             if bytes > 0 && replica.inspect(|core| core.is_adding(local_id)) {

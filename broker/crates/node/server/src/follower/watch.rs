@@ -32,6 +32,7 @@ pub(super) async fn watch_followers(node: &Node) {
 
 fn disk_state(node: &Node) -> DiskState {
     match node.replicas.partitions.write_stall() {
+        None if node.replicas.partitions.has_slow_sync() => DiskState::Stalled,
         None => DiskState::Healthy,
         Some(_) if node.monitoring.health.is_stalled() => DiskState::Resigning,
         Some(_) => DiskState::Stalled,

@@ -168,13 +168,13 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
 async fn does_not_retry_failed_sync() {
     let broker = DiskBroker::with_topic(4).await;
     let bad = broker.in_dir("/b");
-    let produced = broker.produce(&bad).unwrap();
-    broker.fail("sync", "/b/");
-    assert!(!bad.dir().flush(bad.key, produced.info.log_end_offset).await);
+    broker.fail("sync", ".log");
+    let end = broker.produce(&bad).unwrap().required_offset;
+    assert!(bad.wait_for_sync(end).await.is_err());
     broker.disk.heal();
     bad.dir().offline().await;
     assert!(matches!(broker.produce(&bad), Err(PartitionError::Offline)));
-    assert_eq!(bad.log.recovery_point(), 0);
+    assert_eq!((bad.log.durable_end(), bad.high_watermark()), (0, 0));
     broker.stop().await;
 }
 
@@ -182,10 +182,9 @@ async fn does_not_retry_failed_sync() {
 async fn sync_fails_after_directory_failure() {
     let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/b");
-    broker.produce(&replica).unwrap();
-    let dir = replica.dir();
-    dir.take_offline(&std::io::Error::other("injected"));
-    assert_eq!(tokio::time::timeout(TIMEOUT, dir.flush(replica.key, 1)).await, Ok(false));
+    let _unsynced = broker.produce(&replica).unwrap();
+    replica.dir().take_offline(&std::io::Error::other("injected"));
+    assert!(tokio::time::timeout(TIMEOUT, replica.wait_for_sync(1)).await.unwrap().is_err());
     broker.stop().await;
 }
 
@@ -258,16 +257,17 @@ async fn retries_sync_after_disk_full() {
     let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/a");
     let kind = FaultKind::Full;
-    let (operation, path) = ("write", "index");
-    broker.disk.inject(DiskFault { operation, path, after: 0, times: u64::MAX, kind });
-    for _ in 0..20 {
-        broker.produce(&replica).unwrap();
-    }
-    assert!(!replica.dir().flush(replica.key, 20).await);
-    assert!(replica.log.recovery_point() < 20 && !replica.is_offline());
+    broker.produce(&replica).unwrap();
+    replica.wait_for_sync(1).await.unwrap();
+    // Neither the journal nor the segment list can take a new log start.
+    broker.disk.inject(DiskFault { operation: "write", path: "", after: 0, times: u64::MAX, kind });
+    replica.sync(broker.node.clock.as_ref()).unwrap();
+    let failures = broker.disk.failures();
+    assert_eq!(replica.delete_records(1).unwrap(), 1);
+    broker.until(|_| broker.disk.failures() > failures + 2).await;
+    assert!(replica.log.durable_start() == 0 && !replica.is_offline());
     broker.disk.heal();
-    // The sync is retried without another flush call.
-    broker.until(|_| replica.log.recovery_point() == 20).await;
+    broker.until(|_| replica.log.durable_start() == 1).await;
     broker.stop().await;
 }
 

@@ -71,7 +71,10 @@ impl Target {
 
     fn copy(&self, batches: &[Bytes]) -> Result<(), CopyError> {
         let (records, end) = (Bytes::from(batches.concat()), self.state().log_end);
-        self.replica.append_copied(&records, end, FLOOR, self.clock(), &self.partitions.waiters)
+        let waiters = &self.partitions.waiters;
+        let copied = self.replica.append_copied(&records, end, FLOOR, self.clock(), waiters);
+        self.replica.sync(self.clock()).unwrap();
+        copied
     }
 
     fn skip_to(&self, offset: i64) {
@@ -93,6 +96,7 @@ impl Target {
 
     fn produce(&self) -> Result<i64, ErrorCode> {
         let produced = self.replica.produce(&batch(0, -1, false), false, true, self.clock());
+        self.replica.sync(self.clock()).unwrap();
         produced.map(|it| it.info.first_offset).map_err(|error| error.code())
     }
 }

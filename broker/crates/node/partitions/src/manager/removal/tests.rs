@@ -69,7 +69,7 @@ async fn delete(partitions: &Arc<Partitions>, image: &Image) {
     apply(partitions, image, &[RemoveTopicRecord { topic_id: OLD }.into()]).await;
 }
 
-async fn register(partitions: &Partitions) {
+async fn register(partitions: &Arc<Partitions>) {
     partitions.set_started();
     partitions.remove_strays().await;
 }

@@ -94,7 +94,8 @@ pub(crate) async fn handle(
         Box::pin(backpressure::apply(tokio::time::sleep(appends.delay))).await;
     }
     let pending = std::mem::take(&mut appends.pending);
-    let unsynced = flush_if_required(&pending).await;
+    // With acks=all, the high watermark waits for the sync.
+    let unsynced = if acks == 1 { wait_for_syncs(ctx, &pending).await } else { Vec::new() };
     if pending.iter().any(|pending| !pending.produced.acknowledged) && acks == -1 {
         ctx.mark_waiting();
         wait_for_replicas(node, pending, timeout_ms, &mut response).await;
@@ -353,7 +354,7 @@ impl<'a> Appends<'a> {
         if replica.has_slow_disk() {
             self.notify_waiters();
         }
-        replica.dir().writes.turn().await
+        replica.disk_turn().await
     }
 
     /// Validates and appends on this thread.
@@ -502,16 +503,15 @@ impl<'a> Appends<'a> {
     }
 }
 
-/// Flushes where `flush.messages` requires it before the acknowledgement. Returns the partitions
-/// whose flush failed.
-async fn flush_if_required(pending: &[PendingAppend]) -> Vec<PartitionKey> {
+/// Waits for the syncs that `flush.messages=1` requires. Returns the partitions whose sync failed.
+async fn wait_for_syncs(ctx: &RequestContext, pending: &[PendingAppend]) -> Vec<PartitionKey> {
     let mut unsynced = Vec::new();
     for PendingAppend { replica, produced } in pending {
-        let upto = produced.info.log_end_offset;
-        let must_flush =
-            replica.settings().syncs_every_append() && !is_seeded(Bug::SkipSyncBeforeAck);
-        if must_flush && !replica.dir().flush(replica.key, upto).await {
-            unsynced.push(replica.key);
+        if replica.settings().syncs_every_append() && !is_seeded(Bug::SkipSyncBeforeAck) {
+            ctx.mark_waiting();
+            if replica.wait_for_sync(produced.required_offset).await.is_err() {
+                unsynced.push(replica.key);
+            }
         }
     }
     unsynced

@@ -62,7 +62,7 @@ async fn leader_appends_marker_on_full_volume() {
     assert_eq!(replica.last_stable_offset(), 0);
     broker.append(&replica, marker(0), Origin::Coordinator).unwrap();
     assert_eq!(replica.last_stable_offset(), 2);
-    assert!(replica.dir().flush(replica.key, 2).await);
+    replica.wait_for_sync(2).await.unwrap();
     broker.stop().await;
 }
 
