@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use barnabas_client::cluster::Sink;
 use barnabas_crds::mirror::configs::{TopicConfigs, needed, shortfalls};
+use barnabas_metadata::config::DURABLE_ACKS;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::Args;
@@ -280,7 +281,7 @@ fn destination_spec(
     let is_excluded = |name: &str| {
         is_throttle(name)
             || is_validation(name)
-            || is_cross_cluster && name == "min.insync.replicas"
+            || is_cross_cluster && ["min.insync.replicas", DURABLE_ACKS].contains(&name)
     };
     let set = configs.iter().filter(|it| it.config_source == SET_ON_TOPIC);
     let mut set = effective(set.filter(|it| !is_excluded(&it.name)));

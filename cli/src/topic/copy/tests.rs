@@ -258,6 +258,7 @@ fn destination_inherits_source_settings() {
         ..DescribeConfigsResourceResult::default()
     };
     let configs = [
+        ("barnabas.durable.acks", "false"),
         ("min.insync.replicas", "2"),
         ("retention.ms", "5"),
         ("segment.ms", "9"),
@@ -282,6 +283,7 @@ fn destination_inherits_source_settings() {
         let names: Vec<String> = create.set.into_iter().map(|(name, _)| name).collect();
         (create.partitions, create.replicas, names.join(" "))
     };
-    assert_eq!(shown(false), (2, 3, "min.insync.replicas retention.ms".to_owned()));
+    let within_cluster = "barnabas.durable.acks min.insync.replicas retention.ms";
+    assert_eq!(shown(false), (2, 3, within_cluster.to_owned()));
     assert_eq!(shown(true), (2, -1, "retention.ms".to_owned()));
 }
