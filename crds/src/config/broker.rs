@@ -121,6 +121,7 @@ const EXTENSIONS: &[&str] = &[
     "barnabas.bucket.orphan.grace.ms",
     "barnabas.bucket.request.timeout.ms",
     "barnabas.client.failover.enable",
+    "barnabas.log.durable.acks",
     "barnabas.replica.fetch.interval.ms",
     "barnabas.restore.deleted.topics",
     "barnabas.restore.lost.objects",

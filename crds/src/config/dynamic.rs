@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use barnabas_metadata::config::{
-    Layers, Scope, UpdateMode, definition, definitions, topic_synonyms,
+    LOG_DURABLE_ACKS, Layers, Scope, UpdateMode, definition, definitions, topic_synonyms,
 };
 
 use super::broker::CONFIGS;
@@ -12,8 +12,10 @@ use super::broker::CONFIGS;
 /// The group types that have a `group.<type>.assignment.interval.ms`.
 const GROUP_TYPES: [&str; 3] = ["consumer", "share", "streams"];
 
-/// Configs whose per-broker value the controller or the group coordinator rejects or ignores.
-const CLUSTER_ONLY: [&str; 5] = [
+/// Configs whose per-broker value the controller or the group coordinator rejects or ignores, and
+/// one that must not be set while only the canary is upgraded.
+const CLUSTER_ONLY: [&str; 6] = [
+    LOG_DURABLE_ACKS,
     "group.consumer.assignment.interval.ms",
     "group.share.assignment.interval.ms",
     "group.streams.assignment.interval.ms",

@@ -1,6 +1,6 @@
 //! Dynamic broker configs, cluster-wide or per broker.
 
-use barnabas_client::cluster::ConfigQuery;
+use barnabas_client::cluster::{ConfigQuery, config_operation};
 use barnabas_metadata::config::ConfigSource;
 use barnabas_metadata::image::ConfigResourceType;
 
@@ -44,6 +44,18 @@ impl Admin {
         change: &ConfigChange,
     ) -> Result<Result<(), ApiError>, Error> {
         self.set_on_brokers([String::new()].into_iter(), change).await
+    }
+
+    /// Checks whether the controller would accept a cluster-wide default, without setting it.
+    pub(crate) async fn validate_default(
+        &self,
+        name: &str,
+        value: &str,
+    ) -> Result<Result<(), ApiError>, Error> {
+        let changes = vec![(String::new(), vec![config_operation(name, Some(value))])];
+        let results =
+            self.client.alter_configs(ConfigResourceType::Broker.value(), changes, true).await?;
+        Ok(results.into_iter().try_for_each(|(_, result)| result.map_err(ApiError::from)))
     }
 
     /// Alters the configs of the given broker IDs incrementally. Returns the first rejection.

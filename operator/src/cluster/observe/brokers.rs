@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use barnabas_crds::config::dynamic;
+use barnabas_metadata::config::LOG_DURABLE_ACKS;
 use tokio::time::timeout;
 
 use crate::cluster::plan::admission::Admitted;
@@ -38,6 +39,7 @@ pub(crate) async fn query_brokers(admin: &Admin, spec: &Admitted, state: &mut Cl
     super::repair::query(admin, state).await;
     if let Some(live) = &mut state.live {
         query_inherited_quotas(admin, spec, live).await;
+        query_durability_default(admin, spec, live).await;
         let observed = &state.observed;
         live.unregistered_controllers =
             admin.unregistered_controllers(|id| observed.has_pod_of(id));
@@ -54,6 +56,21 @@ async fn query_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut KafkaStat
         if !inherited.is_empty() {
             live.inherited_quotas.insert(user, inherited);
         }
+    }
+}
+
+/// Asks the controller, which alone knows the release of every node. The next reconciliation
+/// retries a failure.
+async fn query_durability_default(admin: &Admin, spec: &Spec, live: &mut KafkaState) {
+    let Some(value) = spec.config.get(LOG_DURABLE_ACKS) else { return };
+    // Apache Kafka's controller accepts any name.
+    if spec.adoption.is_some() || live.quorum.leader.is_none() {
+        return;
+    }
+    match timeout(QUERY_TIMEOUT, admin.validate_default(LOG_DURABLE_ACKS, value)).await {
+        Ok(Ok(Ok(()))) => live.accepts_durability_default = true,
+        Ok(Ok(Err(error))) => tracing::info!(%error, "{LOG_DURABLE_ACKS} waits for an upgrade"),
+        Ok(Err(_)) | Err(_) => {}
     }
 }
 
@@ -159,5 +176,6 @@ async fn query(
         quorum,
         unregistered_controllers: BTreeSet::new(),
         lacks_tls,
+        accepts_durability_default: false,
     })
 }

@@ -41,6 +41,8 @@ pub(crate) struct KafkaState {
     pub unregistered_controllers: BTreeSet<i32>,
     /// Whether the brokers run a release without TLS support.
     pub lacks_tls: bool,
+    /// Whether all nodes know `barnabas.log.durable.acks`. Queried only if the spec sets it.
+    pub accepts_durability_default: bool,
 }
 
 impl KafkaState {

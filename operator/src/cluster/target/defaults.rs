@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use barnabas_crds::config::defaults::with_defaults;
 pub(crate) use barnabas_crds::config::defaults::{MIN_ISR, OFFSETS_REPLICAS};
 use barnabas_crds::config::dynamic::is_dynamic;
+use barnabas_metadata::config::LOG_DURABLE_ACKS;
 
 use super::Target;
 use crate::cluster::spec::Pool;
@@ -29,6 +30,8 @@ pub(crate) fn with_overrides(target: &Target) -> BTreeMap<String, String> {
 #[must_use]
 pub(crate) fn for_file(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut configs = with_overrides(target);
+    // Only ever set dynamically: an image of 0.5.0 would not start with it.
+    configs.remove(LOG_DURABLE_ACKS);
     if let Some(pinned) = &pool.pinned_configs {
         configs.retain(|name, _| !is_dynamic(name));
         configs.extend(pinned.clone());

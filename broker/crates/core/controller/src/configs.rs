@@ -6,7 +6,6 @@ mod tests;
 use std::collections::BTreeSet;
 
 use barnabas_metadata::config::{self, AlterOp, ClientMetricsConfig, Layers, Scope};
-use barnabas_metadata::durability;
 use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs,
 };
@@ -14,6 +13,7 @@ use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
 use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::{Release, durability};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResourceResponse as LegacyResult, AlterConfigsResponse,
@@ -198,6 +198,9 @@ impl Controller {
             if op != AlterOp::Delete {
                 config::check_dynamic(name, is_cluster_default).map_err(to_api_error)?;
                 check_cleaner_threads(name, value).map_err(to_api_error)?;
+                if name == config::LOG_DURABLE_ACKS {
+                    self.check_upgraded(name, Release::V0_6)?;
+                }
             }
             self.check_broker_min_isr(name, op, is_cluster_default)?;
         }

@@ -1,8 +1,8 @@
-//! Keeps Apache Kafka nodes and the features that only Barnabas has apart.
+//! Keeps Apache Kafka nodes and earlier releases apart from the features that they lack.
 
-use barnabas_metadata::NodeSoftware;
 use barnabas_metadata::image::ResourceConfigs;
 use barnabas_metadata::mixed::enabled_feature;
+use barnabas_metadata::{NodeSoftware, Release};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
 
@@ -17,6 +17,27 @@ impl Controller {
     ) -> Result<(), ApiError> {
         let nodes = self.state.blocking_kafka_nodes(&self.config.quorum.voters);
         nodes.check(feature).map_err(|error| ApiError::new(code, error.to_string()))
+    }
+
+    /// Rejects the config `name` until all brokers and voters have announced `release` or a later
+    /// one. Voters are not checked if controllers do not register.
+    pub(crate) fn check_upgraded(&self, name: &str, release: Release) -> Result<(), ApiError> {
+        let cluster = &self.state.cluster;
+        let brokers = cluster.brokers().map(|it| ("broker", it.id, it.release()));
+        let registers = self.metadata_version().supports_controller_registration();
+        let voters = self.config.quorum.voters.iter().copied();
+        let controllers = voters
+            .filter(|id| registers && *id != self.config.node_id)
+            .map(|id| ("controller", id, cluster.controller(id).and_then(|it| it.release())));
+        let mut nodes = brokers.chain(controllers);
+        let Some((role, id, _)) = nodes.find(|(_, _, it)| *it < Some(release)) else {
+            return Ok(());
+        };
+        let message = format!(
+            "{name} needs Barnabas {release} or later on every node: upgrade {role} {id}, or \
+             remove it from the cluster"
+        );
+        Err(ApiError::new(ErrorCode::INVALID_CONFIG, message))
     }
 
     /// Checks the features that a change of a topic's overrides enables.

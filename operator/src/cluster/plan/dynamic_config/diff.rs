@@ -4,6 +4,7 @@
 //! the spec no longer has the config, that value is the default.
 
 use barnabas_crds::config::dynamic::{BACKUP_RETENTION, NAMES, effective_value};
+use barnabas_metadata::config::LOG_DURABLE_ACKS;
 
 use crate::cluster::plan::config_files;
 use crate::cluster::spec::rollout::RolloutGate;
@@ -46,7 +47,7 @@ impl ConfigDiff {
         let templates = config_files::in_templates(target, &state.observed);
         let pods = config_files::in_pods(&state.observed);
         let mut diff = Self::default();
-        for (name, requested) in managed(target, ledger) {
+        for (name, requested) in managed(target, state, ledger) {
             let Some(desired) = effective_value(name, requested) else { continue };
             let (specified, entry) = (requested.get(name), ledger.cluster.get(name));
             let recorded = entry.and_then(LedgerEntry::value);
@@ -84,8 +85,16 @@ impl ConfigDiff {
 }
 
 /// The names to compare, each with the configs that have its requested value.
-fn managed<'a>(target: &'a Target, ledger: &ConfigLedger) -> Vec<(&'static str, &'a Configs)> {
-    let names = NAMES.iter().filter(|name| **name != MIN_ISR);
+fn managed<'a>(
+    target: &'a Target,
+    state: &ClusterState,
+    ledger: &ConfigLedger,
+) -> Vec<(&'static str, &'a Configs)> {
+    // A rejection would hold back all other configs. Every release accepts the deletion.
+    let awaits_upgrade = target.config.get(LOG_DURABLE_ACKS).is_some_and(|it| it != "true")
+        && !state.live.as_ref().is_some_and(|live| live.accepts_durability_default);
+    let is_skipped = |name: &str| name == MIN_ISR || (awaits_upgrade && name == LOG_DURABLE_ACKS);
+    let names = NAMES.iter().filter(|name| !is_skipped(name));
     let mut all: Vec<_> = names.map(|name| (*name, &target.config)).collect();
     if let Some(retention) = &target.backup_retention {
         let names = BACKUP_RETENTION.into_iter();

@@ -193,6 +193,28 @@ fn sets_retention_of_backups_until_all_files_have_it() {
 }
 
 #[test]
+fn sets_durability_default_after_upgrade_and_never_in_file() {
+    const ACKS: &str = "barnabas.log.durable.acks";
+    let accept = |model: &mut Model, accepts| {
+        model.state.live.as_mut().unwrap().accepts_durability_default = accepts;
+    };
+    let mut model = Model::new(&[(ACKS, "false")]);
+    assert_eq!(model.template(), Model::new(&[]).template());
+    model.edit(&[(ACKS, "false"), (MS, "2")]);
+    assert_eq!(model.settle(Open), ["2"; 3], "other configs do not wait");
+    assert_eq!(model.values(ACKS), ["true"; 3]);
+    accept(&mut model, true);
+    model.settle(Open);
+    assert_eq!(model.values(ACKS), ["false"; 3]);
+    // The image is rolled back.
+    accept(&mut model, false);
+    assert_eq!(model.proposal(Open).steps, []);
+    model.edit(&[]);
+    model.settle(Open);
+    model.assert_nothing_left();
+}
+
+#[test]
 fn overrides_removed_config_until_no_file_has_it() {
     let mut model = Model::new(&[(MS, "1")]);
     model.edit(&[]);

@@ -39,6 +39,7 @@ pub(crate) fn healthy() -> KafkaState {
         },
         unregistered_controllers: [].into(),
         lacks_tls: false,
+        accepts_durability_default: false,
         has_static_quorum: false,
     }
 }

@@ -6,7 +6,7 @@ use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use crate::tests::{Cluster, topic};
+use crate::tests::{Cluster, registration, topic};
 use crate::{Request, Response};
 
 const TOPIC: i8 = 2;
@@ -182,4 +182,23 @@ fn rejects_excessive_cleaner_threads() {
         let change = ("log.cleaner.threads", 0, Some(threads));
         assert_eq!(alter(&mut cluster, (BROKER, ""), change).0, code);
     }
+}
+
+#[test]
+fn default_opt_out_waits_until_all_nodes_are_upgraded() {
+    let name = "barnabas.log.durable.acks";
+    let set = |cluster: &mut Cluster| alter(cluster, (BROKER, ""), (name, 0, Some("false")));
+    let mut cluster = Cluster::new(1);
+    let mut earlier = registration(1, 1);
+    earlier.features.retain(|it| it.name != "barnabas.release");
+    cluster.register_with(earlier);
+    let (error_code, message) = set(&mut cluster);
+    assert_eq!(error_code, ErrorCode::INVALID_CONFIG);
+    assert!(message.contains("0.6 or later on every node: upgrade broker 1"), "{message}");
+    assert_eq!(alter(&mut cluster, (BROKER, ""), (name, 1, None)).0, ErrorCode::NONE);
+    cluster.register(1, 2);
+    cluster.controller.config.quorum.voters = vec![0, 9];
+    assert!(set(&mut cluster).1.contains("upgrade controller 9"));
+    cluster.controller.config.quorum.voters = vec![0];
+    assert_eq!(set(&mut cluster).0, ErrorCode::NONE);
 }

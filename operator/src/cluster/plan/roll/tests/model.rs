@@ -173,6 +173,7 @@ impl Model {
             },
             unregistered_controllers: [].into(),
             lacks_tls: false,
+            accepts_durability_default: false,
         })
     }
 
