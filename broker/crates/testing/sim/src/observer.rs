@@ -102,7 +102,7 @@ impl Observer {
         history.brokers_placeable(are_placeable && !nodes.is_empty());
         let durable = history.guarantees().durable;
         for (id, node) in &nodes {
-            self.replicas(*id, node, history, &mut findings);
+            self.replicas(*id, node, &nodes, history, &mut findings);
             findings.extend(wake_ups::find_lost(*id, node));
         }
         if durable {
@@ -242,7 +242,14 @@ impl Observer {
         self.newest = image;
     }
 
-    fn replicas(&mut self, id: i32, node: &Node, history: &History, findings: &mut Vec<Finding>) {
+    fn replicas(
+        &mut self,
+        id: i32,
+        node: &Node,
+        nodes: &[(i32, &Arc<Node>)],
+        history: &History,
+        findings: &mut Vec<Finding>,
+    ) {
         for replica in node.replicas.partitions.all() {
             if let Some(epoch) = replica.leading_epoch() {
                 let now = LeaderOffsets {
@@ -252,12 +259,22 @@ impl Observer {
                 findings.extend(self.leaders.leads(replica.key, epoch.0, id, now));
                 // The responses of a leader's own controller do not cross the network.
                 let (partition_epoch, isr) = replica.inspect(|it| (it.partition_epoch(), it.isr()));
-                let isr = isr.iter().map(|member| member.0).collect();
-                self.changes.committed(replica.key, partition_epoch.0, isr);
-                if replica.settings().syncs_every_append() && !replica.is_offline() {
-                    let (key, synced) = (replica.key, replica.log.recovery_point());
-                    findings.extend(self.syncs.leads(key, epoch.0, now.high_watermark, synced));
+                let isr: Vec<i32> = isr.iter().map(|member| member.0).collect();
+                if replica.settings().is_durable && !replica.is_offline() {
+                    let members = nodes.iter().filter(|(id, _)| isr.contains(id));
+                    let members =
+                        members.filter_map(|(_, it)| it.replicas.partitions.get(&replica.key));
+                    let synced = members.fold(replica.log.durable_end(), |lowest, member| {
+                        lowest.min(member.log.durable_end().max(now.log_start))
+                    });
+                    findings.extend(self.syncs.leads(
+                        replica.key,
+                        epoch.0,
+                        now.high_watermark,
+                        synced,
+                    ));
                 }
+                self.changes.committed(replica.key, partition_epoch.0, isr);
                 let partition = Partition::new(replica.topic(), replica.key.partition);
                 // A former leader may append markers that are never committed.
                 if now.high_watermark == replica.log.end_offset() {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use barnabas_records::{Batches, HEADER_LEN};
 use barnabas_storage::SimDisk;
-use barnabas_storage::disk::{Disk, read_file};
+use barnabas_storage::disk::{Disk, OpenMode, read_file};
 
 use crate::history::{FlippedBatch, Partition};
 use crate::random::Random;
@@ -25,6 +25,8 @@ pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Flippe
         return None;
     }
     let (partition, path) = &segments[random.index(segments.len())];
+    // Damage happens at rest.
+    disk.open(path, OpenMode::Write).ok()?.sync().ok()?;
     let bytes = read_file(disk, path, SEGMENT_MAX).ok()??;
     let mut position = 0;
     let mut batches = Vec::new();
@@ -48,7 +50,7 @@ pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Flippe
     Some((partition.clone(), base_offset))
 }
 
-/// Fully synced segments of the clients' topics.
+/// The segments of the clients' topics.
 fn segments(disk: &SimDisk, data: &Path) -> Vec<(Partition, PathBuf)> {
     let mut found = Vec::new();
     for dir in disk.list(data).unwrap_or_default() {
@@ -56,7 +58,7 @@ fn segments(disk: &SimDisk, data: &Path) -> Vec<(Partition, PathBuf)> {
         let path = data.join(&dir.name);
         for file in disk.list(&path).unwrap_or_default() {
             let path = path.join(&file.name);
-            if file.name.ends_with(".log") && file.metadata.size > 0 && disk.is_synced(&path) {
+            if file.name.ends_with(".log") && file.metadata.size > 0 {
                 found.push((partition.clone(), path));
             }
         }

@@ -268,7 +268,7 @@ impl Scenario {
         let min_isr = if replication == 3 { 2 } else { 1 };
         let controllers = members.iter().filter(|member| member.controller).count();
         let mut faults = faults(choices, nodes, controllers);
-        let synced = is_synced(choices, &faults);
+        let synced = !(opts_out(choices) && (faults.power || faults.blackout));
         faults.deletion &= synced;
         faults.voters &= dynamic && controllers > MIN_VOTERS;
         faults.upgrade &= !dynamic;
@@ -295,7 +295,7 @@ impl Scenario {
         let producers = choices.stream("producers");
         let has_share_group = synced && choices.has_share_group();
         let mix = fault_mix(choices, &faults);
-        let mut settings = settings(choices, replication, min_isr, synced, &faults, mix);
+        let mut settings = settings(choices, replication, min_isr, &faults, mix);
         if has_share_group {
             settings.extend(share_group_settings(&choices.stream("settings of sharers"), min_isr));
         }
@@ -320,7 +320,7 @@ impl Scenario {
             faults,
             mix,
             victim: victim.id,
-            // Committed records are on `min_isr` disks, and must be synced to survive a power loss.
+            // Only a power loss can take committed records, from topics that opted out.
             guarantees: ClusterGuarantees { durable: synced },
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds * length,
@@ -547,15 +547,13 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
     workload
 }
 
-/// Whether no fault loses acknowledged records. Registry, dead-letter and bucket checks need that.
-fn is_synced(choices: Choices, faults: &Faults) -> bool {
-    !(faults.power || faults.blackout)
-        || choices.chance("synced", 0.8)
-        || choices.features().registry
-        || choices.features().dead_letters
-        || choices.features().has_bucket()
-        || choices.is_combined()
-        || choices.features().link
+/// Whether topics opt out of durable acknowledgements. Registry, dead-letter, bucket and link
+/// checks need every acknowledged record.
+fn opts_out(choices: Choices) -> bool {
+    let features = choices.features();
+    let needs_all = features.registry || features.dead_letters || features.has_bucket();
+    !(needs_all || features.link || features.tenants || choices.is_combined())
+        && !choices.chance("synced", 0.9)
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {
@@ -649,7 +647,6 @@ fn settings(
     choices: Choices,
     replication: i32,
     min_isr: i32,
-    synced: bool,
     faults: &Faults,
     mix: FaultMix,
 ) -> Vec<(String, String)> {
@@ -663,7 +660,9 @@ fn settings(
         ("group.consumer.session.timeout.ms", SESSION_MS.to_owned()),
         ("num.recovery.threads.per.data.dir", "1".to_owned()),
     ]);
-    if synced {
+    if opts_out(choices) {
+        settings.insert("barnabas.log.durable.acks", "false".to_owned());
+    } else if choices.chance("flush.messages", 0.1) {
         settings.insert("log.flush.interval.messages", "1".to_owned());
     }
     let mut sometimes = |name, probability, values| {

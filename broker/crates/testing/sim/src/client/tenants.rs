@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::admin::{alter_resource, create_topic};
 use super::deleter::delete_records;
-use super::ledger::{EARLIEST, entry, list_offset, try_entry};
+use super::ledger::{entry, try_entry};
 use super::{Router, TopicSpec};
 use crate::history::{History, Partition};
 
@@ -81,27 +81,13 @@ impl TenantProducer {
             }
         }
         for (at, (partition, end)) in self.ends.clone().into_iter().enumerate() {
-            loop {
-                match try_entry(&mut self.router, &self.history, &partition, end).await {
-                    Ok(ErrorCode::NONE) => break,
-                    Ok(ErrorCode::POLICY_VIOLATION) => self.repeat_undone_deletions().await,
-                    _ => {}
-                }
+            while !matches!(
+                try_entry(&mut self.router, &self.history, &partition, end).await,
+                Ok(ErrorCode::NONE)
+            ) {
                 sleep(BACKOFF).await;
             }
             self.ends[at].1 += 1;
-        }
-    }
-
-    /// Deletes the records again that have returned, because every replica that knew of their
-    /// deletion crashed before its checkpoint.
-    pub async fn repeat_undone_deletions(&mut self) {
-        for (partition, _) in &self.ends {
-            let before = self.history.start(partition);
-            while list_offset(&mut self.router, partition, EARLIEST).await < before {
-                delete_records(&mut self.router, &self.history, partition, before).await;
-                sleep(BACKOFF).await;
-            }
         }
     }
 }

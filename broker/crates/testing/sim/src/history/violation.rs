@@ -8,7 +8,7 @@ use serde::Serialize;
 pub enum ViolationKind {
     /// An acknowledged value is missing.
     AckedLost,
-    /// A leader that has to sync every append committed records before it had synced them.
+    /// The leader of a durable topic committed records before its ISR had synced them.
     CommittedUnsynced,
     /// A value of an idempotent producer is at two offsets.
     Duplicate,

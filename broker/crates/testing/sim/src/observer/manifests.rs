@@ -150,7 +150,7 @@ fn follow_replicated(
             && replica.log.start_offset() <= manifest.log_start_offset()
     };
     if running.len() == count && running.iter().all(is_settled) {
-        let synced = running.iter().map(|it| it.log.recovery_point()).min();
+        let synced = running.iter().map(|it| it.log.durable_end()).min();
         *kept = manifest.segments().to_vec();
         kept.retain(|segment| Some(segment.end_offset) <= synced);
         keep_shared(kept);

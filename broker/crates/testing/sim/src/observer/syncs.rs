@@ -1,5 +1,5 @@
-//! With `flush.messages=1`, a leader raises its high watermark only over records that it has
-//! synced. Clients notice a violation only after a power loss before the sync.
+//! The leader of a durable topic raises its high watermark only over records that its ISR
+//! has synced. Clients notice a violation only after a power loss before the sync.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(super) struct SyncChecker {
 }
 
 impl SyncChecker {
-    /// Checks a leader that has synced its log below `synced`. The high watermark inherited from
+    /// Checks a leader whose ISR is synced below `synced`. The high watermark inherited from
     /// the previous leader is not checked.
     pub(super) fn leads(
         &mut self,

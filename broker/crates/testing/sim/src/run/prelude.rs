@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
+use barnabas_metadata::config::DURABLE_ACKS;
 use barnabas_metadata::image::PartitionImage;
 use barnabas_storage::disk::{CrashKind, Disk};
 use barnabas_wire::ErrorCode;
@@ -145,7 +146,9 @@ impl<'a> Prelude<'a> {
             name: RECREATED_TOPIC.to_owned(),
             partitions: UNSYNCED_PARTITIONS,
             replication: brokers.len() as i16,
-            configs: vec![("flush.messages".to_owned(), i64::MAX.to_string())],
+            configs: [("flush.messages", i64::MAX.to_string()), (DURABLE_ACKS, false.to_string())]
+                .map(|(name, value)| (name.to_owned(), value))
+                .into(),
         };
         brokers.retain(|id| *id != self.witness);
         let victim = self.run.scenario.choice("missed recreation").pick(&brokers);

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::{EXTENSIONS_FEATURE, Image};
-use barnabas_partitions::Intervals;
 use barnabas_storage::disk::CrashKind;
 use barnabas_wire::ErrorCode;
 use futures::FutureExt;
@@ -202,15 +201,7 @@ impl<'a> TenantRun<'a> {
         self.check_records(&mut producer).await?;
         let resuming = producer.delete_and_resume().boxed_local();
         self.under_faults("writing after a deletion", resuming).await?;
-        // Restarted brokers accept writes until they know the usage, even if the records are back.
-        let repeating = producer.repeat_undone_deletions().boxed_local();
-        self.complete("repeating a deletion", repeating).await?;
-        self.check_records(&mut producer).await?;
-        // As in Kafka, a crash of all replicas undoes a deletion that is in no checkpoint yet.
-        let interval = self.run.scenario.setting("log.flush.start.offset.checkpoint.interval.ms");
-        let interval = interval.and_then(|ms| ms.parse().ok()).map(Duration::from_millis);
-        self.watch(Instant::now() + interval.unwrap_or(Intervals::default().log_start)).await;
-        Some(())
+        self.check_records(&mut producer).await
     }
 
     /// A full tenant must not get any write through when the active controller or a leader fails.
