@@ -156,10 +156,13 @@ impl LogDir {
         self.clean_shutdown.as_ref()
     }
 
-    /// Whether the directory has everything that the broker acknowledged for durable topics.
+    /// Whether the directory has recovered everything that the broker acknowledged for durable
+    /// topics before it crashed.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.old_journals.is_complete
+        // A clean shutdown needs no recovery, unless the volume is a copy from an earlier epoch.
+        let stopped_in = self.clean_shutdown().and_then(|marker| marker.broker_epoch);
+        self.old_journals.is_complete && stopped_in.is_none_or(|epoch| epoch < 0)
     }
 
     /// Durably removes the clean shutdown marker. Must succeed before any log is opened, created or

@@ -11,8 +11,7 @@ use crate::segment::{Segment, Stage, Suffix, parse_file_name};
 impl Log {
     /// Returns the base offset of the first segment that is missing or shorter than the segment
     /// list says, or else of one that has an index but no `.log` file. Call before [`Log::open`],
-    /// which removes this evidence. A missing last segment is detected from the log end offset
-    /// instead.
+    /// which removes this evidence. See also [`Log::missing_last_segment`].
     ///
     /// A crash during retention or compaction also leaves orphaned indexes. Unless `is_strict`
     /// rules out such a crash, only gaps in the synced part of an uncompacted log are reported.
@@ -66,6 +65,16 @@ impl Log {
             }
         }
         Ok(None)
+    }
+
+    /// Returns the base offset of a last segment that has only its indexes. It may have had records
+    /// that nothing else shows, or a crash may have interrupted a truncation.
+    #[must_use]
+    pub fn missing_last_segment(scanned: &ScannedDir) -> Option<i64> {
+        let files = scanned.entries.iter().filter_map(|it| parse_file_name(&it.name));
+        let segments = files.filter(|it| it.stage == Stage::InUse && it.suffix != Suffix::Snapshot);
+        let last = segments.max_by_key(|it| (it.offset, it.suffix == Suffix::Log))?;
+        (last.suffix != Suffix::Log).then_some(last.offset)
     }
 
     /// Puts an empty segment in the place of a [missing](Log::missing_segment) first one, so that

@@ -19,6 +19,9 @@ pub(super) enum Loss {
     /// The loss is above the recovery point, as after a crash on a disk that ignores flushes.
     #[error("the log ends at offset {end}, but was durable up to {durable}")]
     Tail { end: i64, durable: i64 },
+    /// Treated like [`Loss::Tail`].
+    #[error("the last segment, with base offset {0}, is missing")]
+    LastSegment(i64),
 }
 
 /// The action to take for an incomplete log.

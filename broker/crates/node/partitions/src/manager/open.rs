@@ -82,7 +82,10 @@ struct OpenJob {
 
 impl OpenJob {
     fn action_for(&self, loss: Loss) -> LossAction {
-        if matches!(loss, Loss::Tail { .. }) { self.tail_action } else { self.loss_action }
+        match loss {
+            Loss::Tail { .. } | Loss::LastSegment(_) => self.tail_action,
+            Loss::Directory | Loss::Segment(_) | Loss::End { .. } => self.loss_action,
+        }
     }
 }
 
@@ -511,6 +514,9 @@ fn recover(
     found: Option<&ScannedDir>,
     checkpointed: i64,
 ) -> Result<Log, OpenError> {
+    if let Some(base) = found.and_then(Log::missing_last_segment) {
+        check_loss_allowed(job, Loss::LastSegment(base))?;
+    }
     let listed = found.map_or(0, ScannedDir::synced_offset);
     let journaled = found.and_then(|it| it.matching(options.journaled)).map_or(0, |it| it.end);
     let durable = checkpointed.max(listed).max(journaled);

@@ -63,6 +63,14 @@ fn notices_missing_or_short_segment() {
 }
 
 #[test]
+fn notices_last_segment_that_has_only_indexes() {
+    let disk = filled();
+    assert_eq!(Log::missing_last_segment(&scan(&disk)), None);
+    disk.remove_file(&path(27, "log")).unwrap();
+    assert_eq!(Log::missing_last_segment(&scan(&disk)), Some(27));
+}
+
+#[test]
 fn accepted_loss_keeps_log_start_and_is_not_reported_again() {
     let disk = filled();
     remove_segment(&disk, 0);

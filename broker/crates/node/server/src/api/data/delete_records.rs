@@ -23,7 +23,7 @@ use crate::node::{ClusterState, ReplicaManager};
 /// The offset returned with an error (`DeleteRecordsResponse.INVALID_LOW_WATERMARK`).
 const NO_LOW_WATERMARK: i64 = -1;
 
-/// Deletes records and waits for live followers to do the same.
+/// Deletes records and waits for live and eligible followers to do the same.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
@@ -101,12 +101,16 @@ async fn delete(
     let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|error| error.code())?;
     let what = format!("{topic}-{} before {start}", requested.partition_index);
     ctx.security().audit.deleted(ctx.audit_context(), &what);
-    let is_live = |id: NodeId| {
+    let is_awaited = |id: NodeId| {
         let image = cluster.image.load();
-        image.cluster.broker(id.0).is_some_and(|broker| !broker.fenced)
+        // An eligible replica that missed the deletion would undo it once it leads.
+        let topic = image.topics.by_id(replica.key.topic);
+        let partition = topic.and_then(|topic| topic.partition(replica.key.partition));
+        partition.is_some_and(|partition| partition.elr.contains(&id.0))
+            || image.cluster.broker(id.0).is_some_and(|broker| !broker.fenced)
     };
     let low_watermark_reached =
-        replicas.partitions.wait_for_low_watermark(&replica, start, is_live);
+        replicas.partitions.wait_for_low_watermark(&replica, start, is_awaited);
     match timeout_at(deadline, low_watermark_reached).await {
         Ok(low) => low.map_err(|error| error.code()),
         Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
