@@ -147,7 +147,7 @@ impl Log {
             return Err(AppendError::Offline);
         }
         let mut listing = self.listing();
-        self.update_list(&mut listing)?;
+        self.rewrite_list(&mut listing)?;
         let mut writer = self.writer.lock().unpoisoned();
         self.unlist_truncated(&mut listing, 0, start, first.header.base_offset)?;
         self.start_at_locked(&mut writer, first.header.base_offset, now_ms)?;

@@ -85,6 +85,12 @@ impl Log {
         self.write_list(listing, &view, listing.start.max(view.start), synced, 0..0)
     }
 
+    /// Stores the start even if the name of the first segment has implied it so far.
+    pub(super) fn rewrite_list(&self, listing: &mut Listing) -> Result<(), DiskError> {
+        listing.is_partial = true;
+        self.update_list(listing)
+    }
+
     /// Announces that the segments below `first_kept` will be deleted, and that the log then starts
     /// at `start`. Succeeds on a full volume, since deletion frees space.
     pub(super) fn unlist_deleted(
@@ -176,8 +182,7 @@ impl Log {
         let first_unsynced = view.segments[view.floor(self.recovery_point())].base();
         let kept = stored.map(|list| list.synced).filter(|synced| *synced <= first_unsynced);
         let synced = synced_base(&view, self.recovery_point()).max(kept.unwrap_or(0));
-        // The name of the first segment shows such a start.
-        let is_start_implied = view.start == view.segments[0].base();
+        let is_start_implied = !self.start_needs_checkpoint();
         *listing = Listing {
             marker: Some(found.map_or(new, |found| found.marker)),
             has_file: found.is_some(),

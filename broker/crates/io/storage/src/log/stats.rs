@@ -129,6 +129,8 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn rename_dir(&self, to: &Path) -> Result<(), DiskError> {
+        // A list that is being written must not land in a new directory of the old name.
+        let _listing = self.listing();
         let mut writer = self.writer.lock().unpoisoned();
         self.partition_dir().rename(to)?;
         for (_, retired) in &mut writer.retired {

@@ -109,6 +109,16 @@ fn stored_start_overrides_checkpoint() {
 }
 
 #[test]
+fn start_inside_first_batch_of_new_log_survives_restart() {
+    let disk = SimDisk::new(0);
+    let log = open_sim(&disk, OpenOptions { log_start_offset: 2, ..listed() });
+    log.append_as_follower(&batch(3, 100).to_bytes(), 0, 1_000).unwrap();
+    log.close().unwrap();
+    let log = open_sim(&disk, listed());
+    assert_eq!((log.start_offset(), log.end_offset()), (2, 3));
+}
+
+#[test]
 fn log_gets_new_list_after_other_software_has_changed_it() {
     let disk = filled();
     let other = open_sim(&disk, OpenOptions { marker: None, ..listed() });

@@ -100,6 +100,17 @@ fn retention_and_compaction_wait_until_remote_part_has_expired() {
 }
 
 #[test]
+fn list_keeps_start_that_equals_local_start() {
+    let disk = SimDisk::new(0);
+    half_remote(&disk).close().unwrap();
+    let marker = Some(crate::Marker::from_random(7));
+    for log_start_offset in [20, 0] {
+        let log = open_sim(&disk, OpenOptions { marker, log_start_offset, ..options(DIR) });
+        assert_eq!(bounds(&log), [20, 20, 40]);
+    }
+}
+
+#[test]
 fn log_start_survives_crash_at_every_step() {
     let last = export(&filled(&SimDisk::new(0)), 30, 40).index;
     let run = |log: &Log| -> Result<(), LogError> {
