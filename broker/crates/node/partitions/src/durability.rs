@@ -36,7 +36,9 @@ impl Replica {
         if is_awaited || self.log.durable_start() < self.log.start_offset() {
             return self.request_sync();
         }
-        if self.log.durable_end() < self.log.end_offset() {
+        // A sync may have covered appends whose bytes only a round releases.
+        let has_bytes = self.unsynced_bytes.load(Ordering::Relaxed) > 0;
+        if has_bytes || self.log.durable_end() < self.log.end_offset() {
             if self.dir.load().syncs.is_pressing() {
                 return self.request_sync();
             }

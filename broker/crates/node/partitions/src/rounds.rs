@@ -50,7 +50,7 @@ pub(super) fn start(partitions: &Arc<Partitions>, dir: &Arc<LogDir>) {
 struct Rounds {
     journal: Journal,
     files: Files,
-    /// The replicas of the next round.
+    /// The replicas of the next round. Those that the last one postponed come first.
     due: Vec<PartitionKey>,
     /// Replicas that the pool is syncing. They skip rounds until it has finished.
     syncing: BTreeSet<PartitionKey>,
@@ -111,10 +111,9 @@ impl Rounds {
         if self.syncing.is_empty() {
             dir.syncs.set_busy(true);
         }
-        let (mut keys, mut round) = (std::mem::take(&mut self.due), Round::default());
-        keys.sort_unstable();
-        keys.dedup();
-        for replica in keys.iter().filter_map(|key| partitions.get(key)) {
+        let mut round = Round::default();
+        for replica in distinct(std::mem::take(&mut self.due)).filter_map(|it| partitions.get(&it))
+        {
             self.plan(replica, &mut round, partitions, dir);
         }
         let Round { journaled, small, large } = round;
@@ -165,9 +164,7 @@ impl Rounds {
             Some((Room::NextBlock, _)) => return self.due.push(key),
             Some((Room::NextFile, _)) | None => None,
         };
-        let is_behind =
-            || log.durable_end() < log.end_offset() || log.durable_start() < log.start_offset();
-        let needs_sync = plan.needs_sync || (is_wanted && entry.is_none() && is_behind());
+        let needs_sync = plan.needs_sync || (is_wanted && entry.is_none() && is_behind(&replica));
         let mut bytes = Some(replica.take_unsynced_bytes());
         if let Some(_bytes) = bytes.take_if(|_| needs_sync) {
             let (replica, stores_start) = (Arc::clone(&replica), entry.is_none());
@@ -213,12 +210,18 @@ impl Rounds {
     ) {
         tracing::error!(dir = %dir.path.display(), %error, "failed to write the journal");
         dir.handle_disk_error(error);
-        let unsynced = journaled.into_iter().filter_map(|(replica, _, bytes)| {
-            Some(DirectSync { replica, stores_start: true, _bytes: bytes? })
-        });
-        if !dir.is_offline() {
-            self.sync_directly(unsynced.collect(), Vec::new(), partitions, dir);
+        if dir.is_offline() {
+            return;
         }
+        let mut unsynced = Vec::new();
+        for (replica, _, bytes) in journaled {
+            match bytes.filter(|_| is_behind(&replica)) {
+                Some(_bytes) => unsynced.push(DirectSync { replica, stores_start: true, _bytes }),
+                // Another sync would only ask for the same entry again.
+                None => replica.synced(partitions.clock().monotonic_ms()),
+            }
+        }
+        self.sync_directly(unsynced, Vec::new(), partitions, dir);
     }
 
     /// Many `small` logs share a sync of the volume, after which their own have little to do.
@@ -266,6 +269,16 @@ impl Rounds {
             Finished::File(prepared) => self.files.finish(prepared, &mut self.journal),
         }
     }
+}
+
+/// Keeps the order, so that a full block does not always postpone the same replicas.
+fn distinct(keys: Vec<PartitionKey>) -> impl Iterator<Item = PartitionKey> {
+    let mut seen = BTreeSet::new();
+    keys.into_iter().filter(move |key| seen.insert(*key))
+}
+
+fn is_behind(Replica { log, .. }: &Replica) -> bool {
+    log.durable_end() < log.end_offset() || log.durable_start() < log.start_offset()
 }
 
 /// Starts `job` on the directory's pool. If it returns `None` or cannot run, the result is delayed.

@@ -33,9 +33,9 @@ pub struct Settings {
     pub follower_throttled: ThrottledReplicas,
     /// Whether every record is durable before it is committed.
     pub is_durable: bool,
-    /// `flush.messages`: records after which the log is synced; `i64::MAX` is never.
+    /// `flush.messages`; `i64::MAX` if it is not set.
     pub flush_messages: i64,
-    /// `flush.ms`: time after which the log is synced; `i64::MAX` is never.
+    /// `flush.ms`; `i64::MAX` if it is not set.
     pub flush_ms: i64,
     /// Set if a cluster link writes or wrote the partition.
     pub link: Option<LinkSettings>,

@@ -1,4 +1,5 @@
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
@@ -113,6 +114,34 @@ async fn syncs_in_place_while_journal_has_no_space() {
     partitions.wait_for_low_watermark(&replica, start, |_| false).await.unwrap();
     let (_partitions, replica) = lead(&disk.restart(CrashKind::Power, 0), &[]).await;
     assert_eq!((replica.log.start_offset(), replica.high_watermark()), (2, 5));
+}
+
+#[tokio::test]
+async fn failed_block_is_not_retried_without_new_records() {
+    let disk = SimDisk::new(0);
+    let (partitions, replica) = lead(&disk, &[]).await;
+    warm_up(&disk, &partitions, &replica).await;
+    let (path, kind) = ("journal", FaultKind::Full);
+    disk.inject(Fault { operation: "write", path, after: 0, times: u64::MAX, kind });
+    let synced = count(&disk, "sync", ".log");
+    commit(&partitions, &replica, 10).await;
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    assert_eq!(count(&disk, "sync", ".log"), synced + 1);
+}
+
+#[test]
+fn postponed_replicas_stay_first() {
+    let keys = [9, 1, 9, 2, 1].map(|partition| PartitionKey { partition, ..KEY });
+    assert!(distinct(keys.to_vec()).map(|key| key.partition).eq([9, 1, 2]));
+}
+
+#[tokio::test]
+async fn releases_bytes_that_an_earlier_sync_has_covered() {
+    let (_partitions, replica) = lead(&SimDisk::new(0), &[OPT_OUT]).await;
+    let bytes = replica.dir().syncs.add_bytes(65 << 20, true);
+    replica.unsynced_bytes.store(bytes, Ordering::Relaxed);
+    drop(replica.resume_syncs());
+    tokio::time::timeout(Duration::from_secs(30), replica.disk_turn()).await.unwrap();
 }
 
 #[tokio::test]
