@@ -12,6 +12,8 @@ use crate::reserved::{self, DURABILITY_RESOURCE};
 pub const TOPIC_CONFIGS: [&str; 2] = [DURABLE_ACKS, "flush.messages"];
 /// Stands for the topic in a change of broker configs. No topic can have this name.
 pub const ALL_TOPICS: &str = "*";
+/// Keeps a topic's name from looking like the key of a [`reserved::StoredEntry`].
+const PREFIX: &str = "barnabas.durability.";
 const BROKER_CONFIGS: [&str; 2] = [LOG_DURABLE_ACKS, "log.flush.interval.messages"];
 
 /// The record that notes a change of configs at `offset`, if the change can affect durability.
@@ -28,13 +30,18 @@ pub fn change_record(
         ConfigResourceType::ClientMetrics | ConfigResourceType::Group => return None,
     };
     let is_changed = names.into_iter().any(|name| before.get(name) != after.get(name));
-    is_changed.then(|| reserved::record(DURABILITY_RESOURCE, topic, Some(offset.to_string())))
+    is_changed.then(|| note(topic, Some(offset)))
 }
 
 /// The record that deletes the note about `topic`.
 #[must_use]
 pub fn removal_record(topic: &str) -> MetadataRecord {
-    reserved::record(DURABILITY_RESOURCE, topic, None)
+    note(topic, None)
+}
+
+fn note(topic: &str, offset: Option<i64>) -> MetadataRecord {
+    let value = offset.as_ref().map(i64::to_string);
+    reserved::record(DURABILITY_RESOURCE, &format!("{PREFIX}{topic}"), value)
 }
 
 /// The topic and the metadata offset of each noted change.
@@ -42,5 +49,5 @@ pub fn changes(image: &Image) -> impl Iterator<Item = (&str, i64)> {
     let resource_type = ConfigResourceType::Broker;
     let resource = ConfigResource { resource_type, name: DURABILITY_RESOURCE.to_owned() };
     let entries = image.configs.get(&resource).into_iter().flat_map(|entries| entries.iter());
-    entries.filter_map(|(topic, offset)| Some((topic.as_str(), offset.parse().ok()?)))
+    entries.filter_map(|(key, offset)| Some((key.strip_prefix(PREFIX)?, offset.parse().ok()?)))
 }

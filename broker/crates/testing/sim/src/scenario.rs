@@ -552,8 +552,8 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
 fn opts_out(choices: Choices) -> bool {
     let features = choices.features();
     let needs_all = features.registry || features.dead_letters || features.has_bucket();
-    !(needs_all || features.link || features.tenants || choices.is_combined())
-        && !choices.chance("synced", 0.9)
+    let is_special = features.link || features.tenants || choices.is_combined();
+    !(needs_all || is_special || choices.chance("synced", 0.9))
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {

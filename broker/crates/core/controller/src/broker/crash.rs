@@ -18,7 +18,7 @@ use barnabas_metadata::{LiveConfig, Release};
 use barnabas_wire::Uuid;
 
 use crate::Controller;
-use crate::partition::Departure;
+use crate::partition::{Departure, is_acceptable};
 
 impl Controller {
     /// The changes for a broker that has recovered its durable logs after `crashed` ended. Those
@@ -71,7 +71,7 @@ impl Controller {
         records
     }
 
-    /// Empties each ELR that only makes an active last known leader wait for brokers which have
+    /// Empties each ELR that only makes a usable last known leader wait for brokers which have
     /// been recovering for `unclean.leader.election.interval.ms`.
     pub(crate) fn drop_stalled_recoveries(&mut self, now_ms: u64) -> Vec<MetadataRecord> {
         let image = &self.state;
@@ -85,14 +85,16 @@ impl Controller {
         if stalled.is_empty() {
             return Vec::new();
         }
-        let is_active = |id: &i32| image.cluster.broker(*id).is_some_and(|it| it.is_active());
         self.changes(
             image,
             |partition| {
                 partition.isr.is_empty()
                     && !partition.elr.is_empty()
                     && partition.elr.iter().all(|id| stalled.contains(id))
-                    && partition.last_known_elr.iter().any(is_active)
+                    && partition
+                        .last_known_elr
+                        .iter()
+                        .any(|id| is_acceptable(image, partition, *id))
             },
             |controller, topic, change, partition| {
                 let election = controller.election_type(image, topic);

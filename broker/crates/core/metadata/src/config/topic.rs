@@ -69,7 +69,8 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "flush.messages",
         ConfigType::Long,
         "9223372036854775807",
-        "Records after which the log is fsynced.",
+        "1 makes `acks=1` wait for the flush, and overrides an opt-out from durable \
+         acknowledgements. After an opt-out, any other limit starts a flush at once.",
     )
     .at_least(1)
     .per_resource(),
@@ -77,7 +78,8 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "flush.ms",
         ConfigType::Long,
         "9223372036854775807",
-        "Time after which appended records are fsynced, in ms.",
+        "After an opt-out from durable acknowledgements, a value below 1000 starts a flush at \
+         once, in place of one per second.",
     )
     .at_least(0)
     .per_resource(),

@@ -217,6 +217,14 @@ fn forgets_change_of_durability_once_brokers_have_applied_it() {
 }
 
 #[test]
+fn notes_change_for_topic_that_is_named_like_stored_entry() {
+    let (mut cluster, topic) = (cluster(), "barnabas.tenant.x");
+    cluster.create_on(topic, &[0, 1, 2]);
+    cluster.configure(TOPIC, topic, DURABLE_ACKS, Some("false"));
+    assert!(durability::changes(cluster.controller.state()).map(|it| it.0).eq([topic]));
+}
+
+#[test]
 fn offline_replica_does_not_block_last_known_leader() {
     for directory in [toggle_unavailable(Uuid([101; 16])), Uuid::LOST_DIR] {
         let mut cluster = lose_power(cluster());
@@ -250,6 +258,18 @@ fn broker_that_stays_fenced_blocks_last_known_leader_for_minutes() {
 fn slow_recovery_stays_eligible_while_last_known_leader_is_down() {
     let mut cluster = lose_power(cluster());
     register(&mut cluster, 2);
+    register(&mut cluster, 1);
+    wait_minutes(&mut cluster, 20);
+    unfence(&mut cluster, 1);
+    assert_eq!(cluster.partition("t").leader, 1);
+}
+
+#[test]
+fn slow_recovery_stays_eligible_while_last_known_leader_has_no_log() {
+    let mut cluster = lose_power(cluster());
+    register(&mut cluster, 2);
+    report(&mut cluster, 2, toggle_unavailable(Uuid([102; 16])));
+    unfence(&mut cluster, 2);
     register(&mut cluster, 1);
     wait_minutes(&mut cluster, 20);
     unfence(&mut cluster, 1);

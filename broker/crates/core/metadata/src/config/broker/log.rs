@@ -137,18 +137,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.flush.interval.messages",
         ConfigType::Long,
         "9223372036854775807",
-        "Records after which a log is fsynced.",
+        "The default of the topic config `flush.messages`.",
     )
     .at_least(1)
     .high()
     .cluster_wide(),
-    null(
-        "log.flush.interval.ms",
-        ConfigType::Long,
-        "Time after which appended records are fsynced, in ms.",
-    )
-    .high()
-    .cluster_wide(),
+    null("log.flush.interval.ms", ConfigType::Long, "The default of the topic config `flush.ms`.")
+        .high()
+        .cluster_wide(),
     def(
         "log.flush.offset.checkpoint.interval.ms",
         ConfigType::Int,
