@@ -90,6 +90,7 @@ public final class Takeover {
             "min.cleanable.dirty.ratio", "0.01"));
         create("deleted", 1, Map.of("segment.bytes", "1048576", "retention.bytes", "2097152"));
         create("cut", 1, Map.of());
+        create("trimmed", 1, Map.of("segment.bytes", "1048576"));
         create("exact", 2, Map.of("message.timestamp.type", "LogAppendTime"));
         create("open", 1, Map.of());
         // Whoever calls this puts records of old formats into it.
@@ -107,6 +108,7 @@ public final class Takeover {
         }
         admin.deleteRecords(Map.of(new TopicPartition("cut", 0), RecordsToDelete.beforeOffset(123)))
             .all().get();
+        trim();
         groups();
         set(ConfigResource.Type.GROUP, "member-share", "share.auto.offset.reset", "earliest");
         set(ConfigResource.Type.BROKER, ALL_BROKERS, "message.max.bytes", "2000000");
@@ -148,6 +150,19 @@ public final class Takeover {
                 Thread.sleep(300);
             }
         }
+    }
+
+    /** Fills segments, and moves the log start into a closed one that is not the first. */
+    private void trim() throws Exception {
+        try (KafkaProducer<String, String> producer = producer(Map.of())) {
+            for (int number = 0; number < 260; number++) {
+                producer.send(new ProducerRecord<>("trimmed", "t" + number, VALUE));
+            }
+        }
+        long start = latest("trimmed", UNCOMMITTED) - 120;
+        admin.deleteRecords(
+            Map.of(new TopicPartition("trimmed", 0), RecordsToDelete.beforeOffset(start)))
+            .all().get();
     }
 
     /** Offsets of members, with both protocols, and of a consumer without a group's protocol. */
@@ -268,6 +283,7 @@ public final class Takeover {
     private void add() throws Exception {
         codecs("plain", 1_000);
         keys(100);
+        trim();
         // From where they were. A group without members may change its protocol.
         consume("member-classic", "classic", 200);
         consume("member-consumer", "classic", 200);
