@@ -32,6 +32,7 @@ jobs:
         - docker-compose
         - upgrade
         - performance
+        - power-loss
         - counts
         - suites
         - rdkafka

@@ -100,7 +100,7 @@ use std::thread::available_parallelism;
 use barnabas_testkit::artifacts::Binaries;
 use barnabas_testkit::cache;
 use barnabas_testkit::deployment;
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0, V0_3_0, V0_4_0};
+use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kubernetes::Kubernetes;
 use barnabas_testkit::progress::step;
@@ -374,6 +374,16 @@ const UPGRADES: &[Scenario] = &[
     },
 ];
 
+/// The commits of releases that a cluster is upgraded from, rolled back to and upgraded from again.
+const ROUND_TRIPS: &[(&str, Scenario)] = &[(
+    V0_5_0,
+    Scenario {
+        name: "upgrade-from-0-5-0",
+        isolation: Isolation::ALONE,
+        run: |fixture| release_upgrade::round_trip::run(fixture, "0.5.0", V0_5_0),
+    },
+)];
+
 /// Operator log lines printed for a failed scenario.
 const LOG_LINES: usize = 30;
 
@@ -542,6 +552,19 @@ pub fn roll_back_operator() -> Result<Tally> {
         &[V0_4_0],
         &[Scenario { name: "upgrade-from-0-4-0", isolation: Isolation::ALONE, run }],
     )
+}
+
+/// Like [`upgrade`], followed by a rollback and another upgrade.
+///
+/// # Errors
+///
+/// See [`upgrade`].
+pub fn upgrade_round_trip() -> Result<Tally> {
+    let mut tally = Tally::default();
+    for (commit, scenario) in ROUND_TRIPS {
+        tally.add(upgrade_from(&[commit], std::slice::from_ref(scenario))?);
+    }
+    Ok(tally)
 }
 
 fn upgrade_from(releases: &[&str], scenarios: &[Scenario]) -> Result<Tally> {

@@ -43,6 +43,7 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
     let libs = kafka_libs()?;
     let sources = sources.join("java");
     let names = [
+        "Audited.java",
         "Committed.java",
         "Groups.java",
         "Invocation.java",

@@ -16,6 +16,8 @@ pub const V0_2_0: &str = "52bb32eba238251ec10320d81f4d1fa125578438";
 pub const V0_3_0: &str = "3374f4dd8fae7a374976d91c6b1ca01aca3fea61";
 /// The commit of release 0.4.0.
 pub const V0_4_0: &str = "c445cfe63427384f04c6e9b42d919ad7b0ff8bab";
+/// The commit of release 0.5.0.
+pub const V0_5_0: &str = "1e801af5016555f05472ee098d66c66af2257bc6";
 /// The binaries of a release, which are named like their packages.
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
 /// The directory of the release's source tree.

@@ -12,7 +12,7 @@ use barnabas_bench::{BenchCommand, cases};
 use barnabas_e2e::client_matrix::BrokerSource;
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
-use barnabas_e2e::{authorization, cli, faults, partitions, scenario, tiered_storage};
+use barnabas_e2e::{authorization, cli, faults, partitions, power_loss, scenario, tiered_storage};
 use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::error::{Context, Result, exit_code};
 use barnabas_testkit::load;
@@ -122,6 +122,8 @@ enum Command {
     /// Inject faults into three local brokers while a verifiable producer and consumer run.
     #[command(visible_alias = "cluster")]
     Faults(FaultArguments),
+    /// Cut the power of local brokers on loop devices, under load. Needs root.
+    PowerLoss(PowerLossArguments),
     /// Run Apache Kafka's tools against three local brokers.
     Tools(ClusterArguments),
     /// Test Kafka Streams and other frameworks on local brokers, with injected crashes.
@@ -251,6 +253,22 @@ struct FaultArguments {
 }
 
 #[derive(Args)]
+struct PowerLossArguments {
+    /// The broker binary to test.
+    #[arg(long, value_name = "BINARY")]
+    broker: PathBuf,
+    /// The number of power cuts of each case.
+    #[arg(long, default_value_t = power_loss::CUTS)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    cuts: u32,
+    /// Selects the moments of the cuts. Defaults to a new seed.
+    #[arg(long)]
+    seed: Option<u64>,
+    /// The cases to run. Defaults to all.
+    names: Vec<String>,
+}
+
+#[derive(Args)]
 struct LoadArguments {
     /// The bootstrap servers.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
@@ -300,6 +318,7 @@ fn run(command: Command) -> Result<()> {
         Command::SlowDisks { broker } => barnabas_e2e::slow_disks::run(&broker),
         Command::Suite { suite, broker, only } => barnabas_e2e::suites::run(suite, &broker, &only),
         Command::Faults(arguments) => cluster(&arguments),
+        Command::PowerLoss(arguments) => cut_power(&arguments),
         Command::Tools(arguments) => tools(&arguments),
         Command::Frameworks(arguments) => frameworks(&arguments),
         Command::Load(arguments) => load(&arguments),
@@ -310,7 +329,8 @@ fn run(command: Command) -> Result<()> {
         Command::Qualify { shards } => ci::qualify(&shards),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
         Command::Upgrade => {
-            let mut tally = scenario::roll_back_operator()?;
+            let mut tally = scenario::upgrade_round_trip()?;
+            tally.add(scenario::roll_back_operator()?);
             tally.add(scenario::upgrade_operator()?);
             tally.add(scenario::upgrade()?);
             tally.conclude()
@@ -351,6 +371,14 @@ fn cluster(arguments: &FaultArguments) -> Result<()> {
     let system = cluster.system();
     let options = RunOptions { system: &system, is_short: cluster.short };
     faults::run(options, &cluster.names, json.as_deref())?.conclude()
+}
+
+fn cut_power(arguments: &PowerLossArguments) -> Result<()> {
+    let defaults = power_loss::Options::new(&arguments.broker);
+    let seed = arguments.seed.unwrap_or(defaults.seed);
+    let names: Vec<&str> = arguments.names.iter().map(String::as_str).collect();
+    power_loss::run(power_loss::Options { cuts: arguments.cuts, seed, ..defaults }, &names)?
+        .conclude()
 }
 
 fn tools(arguments: &ClusterArguments) -> Result<()> {

@@ -142,7 +142,7 @@ impl Jvm {
     }
 
     /// Fails with the log tail if the process has exited unexpectedly.
-    pub(super) fn ensure_alive(&mut self) -> Result<()> {
+    pub(crate) fn ensure_alive(&mut self) -> Result<()> {
         let Some(child) = &mut self.process else { fail!("{} is not running", self.name) };
         match child.try_wait()? {
             None => Ok(()),
@@ -153,12 +153,12 @@ impl Jvm {
     }
 
     /// Returns the output so far. The last line may be incomplete.
-    pub(super) fn printed(&self) -> Result<String> {
+    pub(crate) fn printed(&self) -> Result<String> {
         Ok(fs::read_to_string(&self.output)?)
     }
 
     /// Returns the process name and the log tail.
-    pub(super) fn tail(&self) -> String {
+    pub(crate) fn tail(&self) -> String {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<&str> = log.lines().rev().take(LOG_LINES_SHOWN).collect();
         let name = format!("{}:", self.name);

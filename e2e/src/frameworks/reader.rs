@@ -43,7 +43,7 @@ impl Reader {
     }
 
     /// Returns the number of records read so far. Fails if the reader has exited.
-    pub(super) fn count(&mut self) -> Result<usize> {
+    pub(crate) fn count(&mut self) -> Result<usize> {
         self.jvm.ensure_alive()?;
         Ok(self.jvm.printed()?.bytes().filter(|byte| *byte == b'\n').count())
     }

@@ -3,6 +3,7 @@
 
 mod extensions;
 pub(super) mod rollback;
+pub(super) mod round_trip;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

@@ -73,7 +73,7 @@ pub(super) fn alter(broker: &mut Connection, topic: &str, configs: &str) -> Resu
 }
 
 /// Returns the error and the low watermark.
-pub(super) fn delete_records(
+pub(crate) fn delete_records(
     broker: &mut Connection,
     topic: &str,
     offset: i64,

@@ -12,8 +12,8 @@ use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, links, migration, partitions,
-    robustness, scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
-    tiered_storage, tools,
+    power_loss, robustness, scalability, scenario, schema_failover, schemas, slow_disks,
+    standalone, suites, tiered_storage, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -106,6 +106,10 @@ pub(super) const ALL: &[Stage] = &[
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade from 0.3.0, and back", scenario::upgrade_operator),
     stage("operator-rollback", "An upgrade from 0.4.0, and back", scenario::roll_back_operator),
+    stage("round-trip", "An upgrade from 0.5.0, back and again", scenario::upgrade_round_trip),
+    stage("crash-rollback", "A crashed broker runs 0.5.0, and crashes again", || {
+        with_broker(barnabas_e2e::crash_rollback::run)
+    }),
     stage("bucket-upgrade", "Upgrade and rollback with backups", || {
         with_cli(tiered_storage::upgrade::run)
     }),
@@ -197,6 +201,14 @@ pub(super) const ALL: &[Stage] = &[
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
+    stage("flushes", "Devices flush before each acknowledgement", || {
+        cut_power(&["flushes", "flushes-one-broker"])
+    }),
+    stage("power-loss", "Three brokers lose power", || cut_power(&["three-brokers"])),
+    stage("power-loss-single", "One broker loses power", || cut_power(&["one-broker"])),
+    stage("power-loss-volume", "One of three volumes never returns", || {
+        cut_power(&["lost-volume"])
+    }),
 ];
 
 /// The stage with this name.
@@ -516,6 +528,10 @@ fn manifests() -> Result<Tally> {
 fn cluster() -> Result<Tally> {
     let system = System::Barnabas(artifacts::optimized_broker()?);
     faults::run(RunOptions { system: &system, is_short: true }, &[], None)
+}
+
+fn cut_power(cases: &[&str]) -> Result<Tally> {
+    power_loss::run(power_loss::Options::new(&artifacts::broker()?), cases)
 }
 
 fn java_tools() -> Result<Tally> {

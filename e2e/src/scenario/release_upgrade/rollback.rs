@@ -9,14 +9,14 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{ensure, fail, repository};
 use serde_json::{Value, json};
 
+use super::round_trip::Rollouts;
 use super::{
     CLUSTER, ROLLOUT_TIMEOUT, accepts_manifests_of, create_user_and_produce, install_next,
     load_images, secure_listeners, verify_record,
 };
-use crate::scenario::brokers::{Brokers, ClientTimeout, TOPIC};
+use crate::scenario::brokers::{Brokers, ClientTimeout};
 use crate::scenario::context::{Fixture, NO_DNS_WAIT, manifest};
 use crate::scenario::operator;
-use crate::scenario::steady_load::SteadyLoad;
 
 const IMAGE: &str = "localhost/barnabas/broker:0.4.0";
 
@@ -61,27 +61,12 @@ pub(in crate::scenario) fn from_0_4_0(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Follows the upgrade guide for a cluster without `spec.image`, under the load of real clients.
 fn upgrade_brokers_and_roll_back(fixture: &Fixture<'_>) -> Result<()> {
-    let brokers = Brokers::new(fixture, CLUSTER);
-    let mut loads = [brokers.java_load()?, SteadyLoad::librdkafka(fixture, CLUSTER, TOPIC)?];
-    let mut await_image = |image: &str| -> Result<()> {
-        let (label, path) = (brokers.label(), "jsonpath={.items[*].spec.containers[0].image}");
-        fixture.kubernetes.until(&format!("the brokers run {image}"), ROLLOUT_TIMEOUT, || {
-            let images = fixture.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
-            Ok(images.split_whitespace().eq([image; 3]))
-        })?;
-        fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
-        brokers.await_healthy(3)?;
-        let [java, librdkafka] = &mut loads;
-        fixture.log(&format!("{image}: Java {}; librdkafka {}", java.mark()?, librdkafka.mark()?));
-        Ok(())
-    };
+    let mut rollouts = Rollouts::start(fixture)?;
     fixture.patch_spec(CLUSTER, &json!({"image": null}))?;
-    await_image(&install_next(fixture)?)?;
-    let options = ["--namespace", OPERATOR_NAMESPACE, "--wait", "--timeout=120s"];
-    fixture.kubernetes.helm(&[&["rollback", "barnabas-operator"], &options[..]].concat())?;
-    await_image(IMAGE)?;
+    rollouts.upgrade()?;
+    rollouts.roll_back(IMAGE)?;
     fixture.patch_spec(CLUSTER, &json!({"image": IMAGE}))?;
-    loads.into_iter().try_for_each(SteadyLoad::verify)
+    rollouts.verify()
 }
 
 /// The earlier CRD drops `layout` and `allowPlaintext`. Its operator must not act on the rest.

@@ -1,0 +1,76 @@
+//! The operator and the brokers are upgraded, rolled back and upgraded again, under load.
+
+use barnabas_testkit::deployment::OPERATOR_NAMESPACE;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::release::LOCAL_REGISTRY;
+
+use super::{
+    CLUSTER, ROLLOUT_TIMEOUT, accepts_manifests_of, create_user_and_produce, enable_security,
+    install_earlier, install_next, verify_record,
+};
+use crate::scenario::brokers::{Brokers, TOPIC};
+use crate::scenario::context::Fixture;
+use crate::scenario::steady_load::SteadyLoad;
+
+/// Default Java and librdkafka producers, which run through changes of the brokers' image.
+pub(super) struct Rollouts<'a> {
+    fixture: &'a Fixture<'a>,
+    loads: [SteadyLoad<'a>; 2],
+}
+
+/// Follows the upgrade guide for a cluster without `spec.image`, from the release of `commit`.
+pub(in crate::scenario) fn run(fixture: &Fixture<'_>, version: &str, commit: &str) -> Result<()> {
+    let release = install_earlier(fixture, version, commit)?;
+    enable_security(fixture)?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    let user = create_user_and_produce(fixture)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
+    brokers.create_topic("")?;
+    let mut rollouts = Rollouts::start(fixture)?;
+    rollouts.upgrade()?;
+    rollouts.roll_back(&format!("{LOCAL_REGISTRY}/broker:{version}"))?;
+    verify_record(&user)?;
+    rollouts.upgrade()?;
+    rollouts.verify()?;
+    verify_record(&user)?;
+    accepts_manifests_of(fixture, &release)
+}
+
+impl<'a> Rollouts<'a> {
+    pub(super) fn start(fixture: &'a Fixture<'a>) -> Result<Self> {
+        let java = Brokers::new(fixture, CLUSTER).java_load()?;
+        Ok(Self { fixture, loads: [java, SteadyLoad::librdkafka(fixture, CLUSTER, TOPIC)?] })
+    }
+
+    pub(super) fn upgrade(&mut self) -> Result<()> {
+        self.await_image(&install_next(self.fixture)?)
+    }
+
+    /// Returns to the previous revision of the chart, whose brokers run `image`.
+    pub(super) fn roll_back(&mut self, image: &str) -> Result<()> {
+        let options = ["--namespace", OPERATOR_NAMESPACE, "--wait", "--timeout=120s"];
+        self.fixture
+            .kubernetes
+            .helm(&[&["rollback", "barnabas-operator"], &options[..]].concat())?;
+        self.await_image(image)
+    }
+
+    /// Fails on a failed send or a lost record.
+    pub(super) fn verify(self) -> Result<()> {
+        self.loads.into_iter().try_for_each(SteadyLoad::verify)
+    }
+
+    fn await_image(&mut self, image: &str) -> Result<()> {
+        let (fixture, brokers) = (self.fixture, Brokers::new(self.fixture, CLUSTER));
+        let (label, path) = (brokers.label(), "jsonpath={.items[*].spec.containers[0].image}");
+        fixture.kubernetes.until(&format!("the brokers run {image}"), ROLLOUT_TIMEOUT, || {
+            let images = fixture.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
+            Ok(images.split_whitespace().eq([image; 3]))
+        })?;
+        fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+        brokers.await_healthy(3)?;
+        let [java, librdkafka] = &mut self.loads;
+        fixture.log(&format!("{image}: Java {}; librdkafka {}", java.mark()?, librdkafka.mark()?));
+        Ok(())
+    }
+}
