@@ -2,11 +2,13 @@
 //!
 //! * [`disk`]: file handling over a real or simulated disk.
 //! * [`log`]: a partition's log: append, read, flush, truncate, retention, recovery.
+//! * [`journal`]: makes small appends to many logs durable with one write.
 //! * [`cleaner`]: compaction policy.
 //! * [`directory`]: the files and directory names of a log directory.
 //!
 //! All I/O is blocking and belongs on dedicated threads. The caller supplies the time. The formats
-//! match Apache Kafka 4.3 byte for byte. Only [`SliceIndex`], for data in a bucket, is our own.
+//! match Apache Kafka 4.3 byte for byte. [`SliceIndex`], for data in a bucket, and a log's
+//! [`Marker`] are our own.
 
 mod cleaner;
 mod config;
@@ -15,7 +17,9 @@ pub mod disk;
 mod epoch;
 mod file_names;
 mod index;
+pub mod journal;
 pub mod log;
+mod marker;
 mod producer;
 mod segment;
 mod slice;
@@ -27,8 +31,9 @@ pub use self::index::AbortedTxn;
 pub use self::log::{
     AppendError, AppendInfo, Appended, CleanError, CleanOptions, Cleaned, Copied, CopyError,
     ExportRequest, LocalRetention, Log, LogConfig, LogError, LogSlice, LogStats, OpenOptions, Pace,
-    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, TimestampOffset,
+    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, SyncPlan, TimestampOffset,
 };
+pub use self::marker::Marker;
 pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};
 pub use self::segment::FileRange;
 pub use self::slice::{SliceChunk, SliceIndex, SliceIndexError};

@@ -13,7 +13,7 @@ use std::time::Duration;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::TopicPartition;
-use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, OpenOptions};
+use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, Marker, OpenOptions};
 use barnabas_wire::ErrorCode;
 
 use self::copying::{Action, Completion, Conditions, Copying, Event, MoveResult};
@@ -309,6 +309,7 @@ impl Move {
         let options = |dir: PathBuf| OpenOptions {
             topic_id: Some(self.replica.key.topic),
             config: (*self.replica.settings().log).clone(),
+            marker: Some(Marker::from_random(machine::random())),
             log_start_offset: start,
             clean_shutdown: false,
             ..OpenOptions::new(dir, partition.clone(), now_ms)
@@ -354,22 +355,22 @@ impl Move {
                 replacing::Action::Replace => break,
                 replacing::Action::Abort => return Ok(Event::FellBehind),
             };
-            let now = replacing::Conditions {
-                is_interrupted: self.is_interrupted(partitions),
-                syncs_every_append: self.replica.settings().syncs_every_append(),
-                copy_recovery_point: copy.recovery_point(),
-                log_recovery_point: log.recovery_point(),
-            };
-            action = replacing.step(event, now);
+            action = replacing.step(event, self.is_interrupted(partitions));
         }
         let source = self.replica.dir();
+        copy.store_list()?;
         self.install(copy).map_err(LogError::from)?;
-        log.exchange(copy);
+        let unsynced = self.replica.take_unsynced_bytes();
+        // Before the exchange, so that the old directory never journals the new log.
         self.replica.set_dir(Arc::clone(&self.target));
+        log.exchange(copy);
+        self.replica.leave_sync_queue();
         log.set_high_watermark(self.replica.core().high_watermark());
         drop(guard);
         // Complete the requests that were waiting for a sync of the old log.
         self.replica.synced(partitions.clock().monotonic_ms());
+        drop((unsynced, self.replica.resume_syncs()));
+        source.syncs.progress.notify_waiters();
         self.remove_old(copy, &source);
         Ok(Event::Replaced)
     }

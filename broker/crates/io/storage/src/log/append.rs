@@ -44,6 +44,8 @@ pub struct AppendInfo {
     pub log_end_offset: i64,
     /// Bytes appended.
     pub bytes: u64,
+    /// A batch belongs to a transaction.
+    pub is_transactional: bool,
     /// A segment was closed: a flush up to `first_offset` is due.
     pub rolled: bool,
 }
@@ -95,8 +97,8 @@ impl Log {
         leader_epoch: i32,
         now_ms: i64,
     ) -> Result<Option<AppendInfo>, AppendError> {
+        self.restart_at_straddling(records, leader_epoch, now_ms)?;
         let mut writer = self.writer.lock().unpoisoned();
-        self.restart_at_straddling(&mut writer, records, leader_epoch, now_ms)?;
         let batches = self.parse_replicated(records, leader_epoch)?;
         let appending: Vec<PendingBatch<'_>> = batches
             .iter()
@@ -115,6 +117,7 @@ impl Log {
                 first_offset: before.first_offset,
                 max_timestamp: before.max_timestamp.max(info.max_timestamp),
                 bytes: before.bytes + info.bytes,
+                is_transactional: before.is_transactional || info.is_transactional,
                 rolled: before.rolled || info.rolled,
                 ..info
             }));
@@ -123,9 +126,9 @@ impl Log {
         Ok(total)
     }
 
+    /// The segment list keeps the old start, so that a crash exposes no records below it.
     fn restart_at_straddling(
         &self,
-        writer: &mut Writer,
         records: &Bytes,
         leader_epoch: i32,
         now_ms: i64,
@@ -143,7 +146,11 @@ impl Log {
         if self.has_failed() {
             return Err(AppendError::Offline);
         }
-        self.start_at_locked(writer, first.header.base_offset, now_ms)?;
+        let mut listing = self.listing();
+        self.update_list(&mut listing)?;
+        let mut writer = self.writer.lock().unpoisoned();
+        self.unlist_truncated(&mut listing, 0, start, first.header.base_offset)?;
+        self.start_at_locked(&mut writer, first.header.base_offset, now_ms)?;
         Ok(())
     }
 
@@ -327,6 +334,7 @@ fn summary(batches: &[PendingBatch<'_>], view: &View) -> Option<AppendInfo> {
         log_start_offset: view.start,
         log_end_offset: last.header.next_offset(),
         bytes: batches.iter().map(|batch| batch.header.size() as u64).sum(),
+        is_transactional: batches.iter().any(|batch| batch.header.is_transactional()),
         rolled: false,
     })
 }

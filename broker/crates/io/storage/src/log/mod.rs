@@ -8,12 +8,14 @@ mod append;
 mod clean;
 mod convert;
 mod crossing;
+mod durable;
 mod epochs;
 mod error;
 mod exchange;
 mod export;
 mod files;
 mod flush;
+mod listing;
 mod local_retention;
 mod missing;
 mod offset_marker;
@@ -44,10 +46,13 @@ use barnabas_wire::Uuid;
 
 pub use self::append::{AppendInfo, Appended};
 pub use self::clean::{CleanOptions, Cleaned, Pace};
+use self::durable::Durable;
+pub use self::durable::SyncPlan;
 pub use self::error::{AppendError, CleanError, LogError, ReadError};
 pub use self::exchange::{Copied, CopyError};
 pub use self::export::{ExportRequest, LogSlice};
 pub use self::files::ScannedDir;
+use self::listing::Listing;
 pub use self::options::OpenOptions;
 pub use self::read::{ReadRequest, ReadResult};
 pub use self::retention::DeletedSegments;
@@ -83,6 +88,8 @@ pub struct Log {
     cleaning: Mutex<()>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
+    /// Boxed to keep a replica in its allocator size class.
+    stored: Box<Stored>,
     /// Held by every mutation.
     writer: DiskMutex<Writer>,
     config: ArcSwap<LogConfig>,
@@ -111,6 +118,14 @@ pub struct Log {
     deleted: AtomicBool,
     /// Activity since the last idle check: [`AT_REST`], [`IDLE`] or [`USED`].
     in_use: AtomicU8,
+}
+
+/// What a log has on disk.
+#[derive(Debug, Default)]
+struct Stored {
+    listing: Mutex<Listing>,
+    /// Taken after all other locks.
+    durable: Mutex<Durable>,
 }
 
 #[derive(Debug, Default)]

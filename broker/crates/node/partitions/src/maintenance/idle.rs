@@ -7,7 +7,7 @@ use barnabas_storage::LogError;
 use crate::{LogDir, Partitions, Replica};
 
 /// Number of logs from which one volume-wide sync is faster than syncing each.
-const VOLUME_SYNC_MIN_LOGS: usize = 32;
+pub(crate) const VOLUME_SYNC_MIN_LOGS: usize = 32;
 
 /// Makes idle logs durable.
 pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Replica>]) {
@@ -19,8 +19,9 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
         return;
     }
     for replica in logs.iter().filter(|replica| !replica.log.is_deleted()) {
-        let synced = replica.log.flush_all().and_then(|()| replica.log.release());
-        match synced {
+        let log = &replica.log;
+        let synced = log.flush_all().and_then(|()| log.store_list_unless_full());
+        match synced.and_then(|()| log.release()) {
             Ok(()) => replica.synced(partitions.clock().monotonic_ms()),
             // Deleted meanwhile.
             Err(_) if replica.log.is_deleted() => {}
