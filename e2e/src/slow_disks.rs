@@ -1,7 +1,6 @@
 //! Brokers with one CPU and a disk that is throttled or frozen. Needs root.
 
 mod reads;
-pub(crate) mod volume;
 mod writes;
 
 use std::path::Path;

@@ -21,6 +21,7 @@ pub mod keycloak;
 pub mod kind;
 pub mod kubernetes;
 pub mod load;
+pub mod loop_volume;
 pub mod npm;
 pub mod pip;
 pub mod pki;

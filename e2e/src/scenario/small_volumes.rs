@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use barnabas_checks::manual::blocks;
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::loop_volume::LoopVolume;
 use barnabas_testkit::{ensure, repository};
 use serde_json::json;
 
 use crate::scenario::application::Application;
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
 use crate::scenario::user::User;
-use crate::slow_disks::volume::LoopVolume;
 
 const VOLUME_BYTES: u64 = 1 << 30;
 /// The size of the records of `workloads.py`.

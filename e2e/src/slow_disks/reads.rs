@@ -11,10 +11,10 @@ use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, ClientSecurity, Connection};
+use barnabas_testkit::loop_volume::LoopVolume;
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
 
-use super::volume::LoopVolume;
 use crate::latency::Latencies;
 
 const DISK_BYTES_PER_SECOND: u64 = 16 << 20;

@@ -9,6 +9,7 @@ use barnabas_testkit::broker::wrapper_script;
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
+use barnabas_testkit::loop_volume::LoopVolume;
 use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, ports};
 use barnabas_wire::ErrorCode;
@@ -19,8 +20,6 @@ use barnabas_wire::api::offset_commit::{
 };
 use barnabas_wire::api::produce::ProduceRequest;
 use bytes::Bytes;
-
-use super::volume::LoopVolume;
 
 const TOPIC: &str = "stalled";
 /// The broker whose log directory is frozen.
