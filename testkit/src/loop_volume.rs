@@ -62,8 +62,7 @@ impl LoopVolume {
     ///
     /// Fails if the mount point is missing.
     pub fn device(&self) -> Result<String> {
-        let device = fs::metadata(self.path())?.dev();
-        Ok(format!("{}:{}", rustix::fs::major(device), rustix::fs::minor(device)))
+        device_of(self.path())
     }
 
     /// Reads the device's counters.
@@ -72,7 +71,7 @@ impl LoopVolume {
     ///
     /// Fails before Linux 5.5, which counts no flushes.
     pub fn counters(&self) -> Result<DeviceCounters> {
-        self.statistics().map(|(counters, _)| counters)
+        DeviceCounters::of(self.path())
     }
 
     /// Blocks all writes.
@@ -98,9 +97,9 @@ impl LoopVolume {
         let (copy, started_at) = (self.image.with_extension("copy"), Instant::now());
         // A copy that overlaps a write could hold a state that the device never had.
         loop {
-            let (before, _) = self.statistics()?;
+            let (before, _) = statistics(self.path())?;
             process::output(Command::new("cp").arg("--sparse=always").arg(&self.image).arg(&copy))?;
-            if self.statistics()? == (before, 0) {
+            if statistics(self.path())? == (before, 0) {
                 break;
             }
             ensure!(started_at.elapsed() < COPY_TIMEOUT, "{} is never idle", self.path().display());
@@ -114,16 +113,18 @@ impl LoopVolume {
         let mut mount = Command::new("mount");
         process::output(mount.args(["-o", "loop"]).arg(&self.image).arg(self.path())).map(drop)
     }
-
-    /// The counters, and the number of requests in flight.
-    fn statistics(&self) -> Result<(DeviceCounters, u64)> {
-        let path = format!("/sys/dev/block/{}/stat", self.device()?);
-        let text = fs::read_to_string(&path).context(&path)?;
-        parse_statistics(&text).context(format!("{path} has {text:?}"))
-    }
 }
 
 impl DeviceCounters {
+    /// Reads the counters of the device that stores `path`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if that is not a block device, or before Linux 5.5.
+    pub fn of(path: &Path) -> Result<Self> {
+        statistics(path).map(|(counters, _)| counters)
+    }
+
     /// The increase since an `earlier` reading.
     #[must_use]
     pub fn since(self, earlier: Self) -> Self {
@@ -146,6 +147,23 @@ impl Drop for LoopVolume {
     fn drop(&mut self) {
         let _ignored = Command::new("umount").arg(self.path()).status();
     }
+}
+
+/// `MAJOR:MINOR` of the device that stores `path`.
+///
+/// # Errors
+///
+/// Fails if `path` is missing.
+pub fn device_of(path: &Path) -> Result<String> {
+    let device = fs::metadata(path)?.dev();
+    Ok(format!("{}:{}", rustix::fs::major(device), rustix::fs::minor(device)))
+}
+
+/// The counters of the device that stores `path`, and its number of requests in flight.
+fn statistics(path: &Path) -> Result<(DeviceCounters, u64)> {
+    let path = format!("/sys/dev/block/{}/stat", device_of(path)?);
+    let text = fs::read_to_string(&path).context(&path)?;
+    parse_statistics(&text).context(format!("{path} has {text:?}"))
 }
 
 /// Parses the format of the kernel's `Documentation/block/stat.rst`.
