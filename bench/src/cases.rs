@@ -2,6 +2,7 @@
 
 mod backlog;
 mod deployment;
+mod disk;
 mod distant;
 mod failover;
 mod idle_partitions;
@@ -47,7 +48,7 @@ enum Peer {
 }
 
 /// In the order of execution. Small requests come first, because they warm up a JVM fastest.
-const CASES: [Case; 17] = [
+const CASES: [Case; 19] = [
     ("small-requests", Peer::SharedKafka, small_requests::run),
     ("openmessaging", Peer::SharedKafka, openmessaging::run),
     ("production", Peer::Kafka, production::run),
@@ -61,6 +62,8 @@ const CASES: [Case; 17] = [
     ("replay", Peer::Kafka, replay::run),
     ("memory", Peer::Kafka, memory::run),
     ("transactions", Peer::Kafka, transactions::run),
+    ("limited-disk", Peer::Kafka, disk::run_limited),
+    ("device-writes", Peer::Kafka, disk::run_counted),
     ("uploads", Peer::None, tiered::run_uploads),
     ("schemas", Peer::None, schemas::run_case),
     ("tenants", Peer::None, tenants::run_case),
@@ -68,7 +71,10 @@ const CASES: [Case; 17] = [
 ];
 /// This many of the first cases run by default.
 const DEFAULT_CASES: usize = 9;
-const PRIVILEGED_CASES: [&str; 3] = ["distant", "replay", "memory"];
+const PRIVILEGED_CASES: [&str; 5] =
+    ["distant", "replay", "memory", "limited-disk", "device-writes"];
+/// The cases that start brokers without [`Options::configs`].
+const FIXED_CONFIG_CASES: [&str; 4] = ["distant", "schemas", "tenants", "link"];
 /// The report of [`publish_scalability`].
 const SCALABILITY: &str = "scalability";
 
@@ -100,6 +106,10 @@ pub fn run(options: &Options, selection: &Selection) -> Result<()> {
         "--publish needs a full comparison with Apache Kafka: \
          remove --quick, --barnabas-only, --against and --control"
     );
+    ensure!(
+        options.configs.is_empty() || !selection.publish,
+        "--publish needs the default settings: remove --config"
+    );
     let has_commits = options.broker.is_some() == options.commit.is_some()
         && options.previous.is_some() == options.previous_commit.is_some();
     ensure!(
@@ -127,6 +137,11 @@ pub fn run(options: &Options, selection: &Selection) -> Result<()> {
         if !*IS_PRIVILEGED && PRIVILEGED_CASES.contains(&name) {
             ensure!(is_default, "{name} needs privileges: run as root");
             println!("skipping {name}, which needs root");
+            continue;
+        }
+        if !options.configs.is_empty() && FIXED_CONFIG_CASES.contains(&name) {
+            ensure!(is_default, "{name} does not support --config");
+            println!("skipping {name}, which does not support --config");
             continue;
         }
         if peer != Peer::SharedKafka {
@@ -225,6 +240,13 @@ mod tests {
             let selection = Selection { cases: Vec::new(), barnabas_only, publish: true };
             assert!(run(&Options { quick, against, ..Options::default() }, &selection).is_err());
         }
+    }
+
+    #[test]
+    fn publishes_only_default_settings() {
+        let selection = Selection { cases: Vec::new(), barnabas_only: false, publish: true };
+        let options = Options { configs: vec!["a=b".to_owned()], ..Options::default() };
+        assert!(run(&options, &selection).unwrap_err().to_string().contains("--config"));
     }
 
     #[test]

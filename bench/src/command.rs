@@ -65,6 +65,9 @@ pub struct BenchArguments {
     /// The commit from which --broker was built.
     #[arg(long, requires = "broker")]
     commit: Option<String>,
+    /// Set a broker config of the measured binary, but not of the systems it is compared with.
+    #[arg(long = "config", value_name = "NAME=VALUE", conflicts_with = "control")]
+    configs: Vec<String>,
     /// Also measure this earlier Barnabas binary, and list regressions.
     #[arg(long, value_name = "BINARY", conflicts_with_all = ["control", "against"])]
     previous: Option<PathBuf>,
@@ -127,8 +130,9 @@ fn bench(arguments: BenchArguments) -> Result<()> {
     if arguments.render {
         return cases::render();
     }
-    let BenchArguments { quick, broker, commit, previous, previous_commit, .. } = arguments;
-    let options = Options { quick, against, broker, commit, previous, previous_commit };
+    let BenchArguments { quick, broker, commit, configs, previous, previous_commit, .. } =
+        arguments;
+    let options = Options { quick, against, broker, commit, configs, previous, previous_commit };
     let BenchArguments { mut cases, barnabas_only, publish, .. } = arguments;
     let aliases = [
         (arguments.cluster, "small-requests"),

@@ -31,6 +31,8 @@ pub struct Options {
     pub broker: Option<PathBuf>,
     /// The commit from which `broker` was built.
     pub commit: Option<String>,
+    /// Broker configs of the measured binary alone, as `NAME=VALUE`.
+    pub configs: Vec<String>,
     /// An earlier Barnabas binary to measure as well.
     pub previous: Option<PathBuf>,
     /// The commit from which `previous` was built.
@@ -61,7 +63,8 @@ impl Options {
             Contender::kafka()?
         } else {
             let binary = self.broker.clone().map_or_else(artifacts::released_broker, Ok)?;
-            Contender::barnabas("Barnabas", &binary)?
+            let name = [&["Barnabas".to_owned()], &self.configs[..]].concat().join(", ");
+            Contender::barnabas(&name, &binary)?
         };
         all.push((Side::Candidate, candidate));
         Ok(all)

@@ -1,6 +1,7 @@
 //! The results of a case, as stored in JSON. Tables and charts derive from nothing else.
 
 mod chart;
+mod disk;
 mod environment;
 pub(crate) mod files;
 pub(crate) mod markdown;
@@ -8,6 +9,7 @@ mod overview;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use disk::Disk;
 pub(crate) use environment::Environment;
 
 use barnabas_testkit::ensure;
@@ -22,6 +24,8 @@ pub(crate) const REQUEST_SIZE: &str = "request size";
 /// The metric for the JIT compiler's part of the CPU time, and its maximum in a warm JVM.
 pub(crate) const JIT: &str = "JIT compiler";
 pub(crate) const JIT_PERCENT_MAX: f64 = 5.0;
+/// The name of [`Side::Synced`].
+pub(crate) const SYNCED_KAFKA: &str = "Kafka with fsync";
 /// Medians within this factor of each other count as a tie.
 const MARGIN: f64 = 1.05;
 
@@ -31,6 +35,8 @@ pub(crate) enum Side {
     Candidate,
     /// An earlier Barnabas binary.
     Previous,
+    /// The baseline with `log.flush.interval.messages=1`, which makes its acknowledgements durable.
+    Synced,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -44,6 +50,8 @@ pub(crate) struct Report {
     pub baseline: Option<String>,
     pub candidate: String,
     pub previous: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub synced: Option<String>,
     pub rows: Vec<Row>,
     pub warm_ups: Vec<WarmUp>,
     pub trials: Vec<Trial>,
@@ -60,6 +68,8 @@ pub(crate) struct Row {
     pub candidate: Vec<f64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub previous: Vec<f64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub synced: Vec<f64>,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -105,30 +115,44 @@ impl Report {
             Side::Baseline => self.baseline.as_deref().unwrap_or("Baseline"),
             Side::Candidate => &self.candidate,
             Side::Previous => self.previous.as_deref().unwrap_or("Previous"),
+            Side::Synced => self.synced.as_deref().unwrap_or(SYNCED_KAFKA),
         }
     }
 
     /// The reason why `row` is not a fair comparison with the baseline.
     fn caveat(&self, row: &Row) -> Option<&'static str> {
+        self.caveat_against(Side::Baseline, row)
+    }
+
+    /// The reason why `row` is not a fair comparison with `side`.
+    fn caveat_against(&self, side: Side, row: &Row) -> Option<&'static str> {
         let related = || self.rows.iter().filter(|it| it.workload == row.workload);
         let named = |name: &str| related().find(|it| it.metric.name == name);
         // A workload without its own warm-up depends on all others.
         let has_own = self.warm_ups.iter().any(|it| it.workload == row.workload);
         let mut warm_ups =
             self.warm_ups.iter().filter(|it| !has_own || it.workload == row.workload);
-        if row.baseline.is_empty() {
+        // The synced baseline also depends on the warm-up of its JVM without syncs.
+        let applies = |it: &WarmUp| side == Side::Synced || it.system != self.name(Side::Synced);
+        if row.samples(side).is_empty() {
             None
-        } else if related().any(|it| it.metric.better == Better::Equal && it.differs()) {
+        } else if related().any(|it| it.metric.better == Better::Equal && it.differs(side)) {
             Some("unequal load")
-        } else if row.metric.name == CPU && named(REQUEST_SIZE).is_some_and(Row::differs) {
+        } else if row.metric.name == CPU && named(REQUEST_SIZE).is_some_and(|it| it.differs(side)) {
             Some("unequal request size")
-        } else if warm_ups.any(|it| !it.is_stable)
+        } else if warm_ups.any(|it| applies(it) && !it.is_stable)
             || named(JIT).is_some_and(|it| median(&it.baseline) > JIT_PERCENT_MAX)
         {
             Some("unstable warm-up")
         } else {
             None
         }
+    }
+
+    /// The caveat of the comparison with [`Side::Synced`], unless the baseline has it too.
+    fn synced_note(&self, row: &Row) -> Option<String> {
+        let caveat = self.caveat_against(Side::Synced, row);
+        caveat.filter(|_| caveat != self.caveat(row)).map(|it| format!("{it} with fsync"))
     }
 
     /// The comparisons without a caveat. The README shows no others.
@@ -148,8 +172,8 @@ impl Report {
         let found = self.rows.iter().position(|it| it.workload == workload && it.metric == metric);
         let index = found.unwrap_or_else(|| {
             let workload = workload.to_owned();
-            let (baseline, candidate, previous) = (Vec::new(), Vec::new(), Vec::new());
-            self.rows.push(Row { workload, metric, baseline, candidate, previous });
+            let [baseline, candidate, previous, synced] = Default::default();
+            self.rows.push(Row { workload, metric, baseline, candidate, previous, synced });
             self.rows.len() - 1
         });
         let value = (value * 1e4).round() / 1e4;
@@ -157,6 +181,7 @@ impl Report {
             Side::Baseline => self.rows[index].baseline.push(value),
             Side::Candidate => self.rows[index].candidate.push(value),
             Side::Previous => self.rows[index].previous.push(value),
+            Side::Synced => self.rows[index].synced.push(value),
         }
         Ok(())
     }
@@ -167,13 +192,22 @@ impl Row {
         format!("{}: {}", self.workload, self.metric.name)
     }
 
-    /// The candidate's median divided by the baseline's.
-    fn ratio(&self) -> Option<f64> {
-        Some(median(&self.candidate) / median(&self.baseline)).filter(|ratio| ratio.is_finite())
+    fn samples(&self, side: Side) -> &[f64] {
+        match side {
+            Side::Baseline => &self.baseline,
+            Side::Candidate => &self.candidate,
+            Side::Previous => &self.previous,
+            Side::Synced => &self.synced,
+        }
     }
 
-    fn differs(&self) -> bool {
-        self.ratio().is_some_and(|ratio| ratio.max(ratio.recip()) > MARGIN)
+    /// The candidate's median divided by that of `side`.
+    fn ratio(&self, side: Side) -> Option<f64> {
+        Some(median(&self.candidate) / median(self.samples(side))).filter(|it| it.is_finite())
+    }
+
+    fn differs(&self, side: Side) -> bool {
+        self.ratio(side).is_some_and(|ratio| ratio.max(ratio.recip()) > MARGIN)
     }
 
     /// Whether the candidate is worse than the earlier binary in each of at least two rounds.

@@ -13,14 +13,16 @@ use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
 use barnabas_testkit::{ports, usage};
 
-use super::volume::{IS_PRIVILEGED, Volume};
+use super::volume::{IS_PRIVILEGED, Usage, Volume};
 use super::watchdog;
+use crate::cluster;
 use crate::report::Side;
 
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// The performance options of `kafka-server-start.sh`, besides G1.
 const JVM_OPTIONS: &str = "-XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 \
                            -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15";
+const FLUSH_INTERVAL: &str = "log.flush.interval.messages";
 const PROPERTIES: &[(&str, &str)] = &[
     // The topics of one turn are gone before the next.
     ("log.segment.delete.delay.ms", "500"),
@@ -41,6 +43,8 @@ pub(super) struct Resources {
     pub has_tls: bool,
     /// Whether the file system has a journal.
     pub has_journal: bool,
+    /// Whether each broker's log directory has a volume to itself.
+    pub has_own_volumes: bool,
     /// Replaces the id that all test clusters share.
     pub cluster_id: Option<&'static str>,
 }
@@ -54,6 +58,7 @@ impl Resources {
         volume_gib: 6,
         has_tls: false,
         has_journal: true,
+        has_own_volumes: false,
         cluster_id: None,
     };
     pub(super) const THREE_BROKERS: Self = Self { brokers: 3, ..Self::ONE_BROKER };
@@ -80,6 +85,8 @@ pub(super) struct Deployment {
     worker: Option<(ChildGuard, Option<Cgroup>)>,
     pub cluster: Cluster,
     pub volume: Volume,
+    /// See [`Resources::has_own_volumes`].
+    own_volumes: Vec<Volume>,
     /// When [`Deployment::supervise`] kills the brokers.
     pub deadline: Instant,
     /// The TLS addresses, by plaintext address.
@@ -93,12 +100,14 @@ impl Deployment {
         side: Side,
         system: &System,
         resources: Resources,
+        configs: &[String],
         deadline: Instant,
     ) -> Result<Self> {
         let brokers = resources.brokers;
         let volume = Volume::create(resources.volume_gib, resources.has_journal)?;
         let security = SecurityConfig::create(volume.path(), "unused")?;
         let mut tls_addresses = BTreeMap::new();
+        let mut own_volumes = Vec::new();
         let plan = ClusterOptions { brokers, ..ClusterOptions::three_nodes(system) };
         let plan = plan.with_properties(PROPERTIES);
         let mut cluster = Cluster::launch(&plan, volume.path(), |node| {
@@ -108,6 +117,12 @@ impl Deployment {
                 tls_addresses.insert(plaintext, tls);
             }
             node.append_configs(&[format!("transaction.state.log.min.isr={}", brokers.min(2))])?;
+            if resources.has_own_volumes {
+                let own = Volume::create(resources.volume_gib, resources.has_journal)?;
+                node.append_configs(&[format!("log.dirs={}/data", own.path().display())])?;
+                own_volumes.push(own);
+            }
+            node.append_configs(configs)?;
             if let Some(id) = resources.cluster_id {
                 node.set_cluster_id(id);
             }
@@ -123,6 +138,7 @@ impl Deployment {
             worker: None,
             cluster,
             volume,
+            own_volumes,
             deadline,
             tls_addresses,
             tls_access: security.admin("SSL"),
@@ -158,6 +174,37 @@ impl Deployment {
     pub(super) fn supervise<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
         watchdog::run_until(self.deadline, &self.pids(), work)
             .map_err(|error| self.cluster.with_log_tails(&error))
+    }
+
+    /// Switches Apache Kafka between [`Side::Baseline`] and [`Side::Synced`]. Both then run in the
+    /// same warm JVMs.
+    pub(super) fn switch_to(&mut self, side: Side) -> Result<()> {
+        if side != self.side {
+            let messages = if side == Side::Synced { 1 } else { i64::MAX };
+            // Assigned first, so that a switch that fails halfway is undone by the next one.
+            self.side = Side::Synced;
+            cluster::set_default(&self.cluster, FLUSH_INTERVAL, &messages.to_string())?;
+            self.side = side;
+        }
+        Ok(())
+    }
+
+    /// Runs `work`. Also returns what it wrote to each volume with logs, including the final
+    /// writeback. Plain directories have no counters.
+    pub(super) fn count_writes<T>(
+        &self,
+        work: impl FnOnce() -> Result<T>,
+    ) -> Result<(T, Vec<Usage>)> {
+        let volumes = match &self.own_volumes[..] {
+            _ if !*IS_PRIVILEGED => &[],
+            [] => std::slice::from_ref(&self.volume),
+            own => own,
+        };
+        let read = || volumes.iter().map(Volume::flushed_counters).collect::<Result<Vec<_>>>();
+        let before = read()?;
+        let value = work()?;
+        let usages = read()?.into_iter().zip(before).map(|(now, before)| now.since(before).into());
+        Ok((value, usages.collect()))
     }
 
     pub(super) fn pids(&self) -> Vec<u32> {

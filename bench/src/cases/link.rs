@@ -35,7 +35,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
         target.clone_from(&system);
         session.report.baseline = Some(files::MIRROR_MAKER.to_owned());
     }
-    let mut source = Deployment::launch(Side::Candidate, &system, SOURCE, session.deadline())?;
+    let mut source = Deployment::launch(Side::Candidate, &system, SOURCE, &[], session.deadline())?;
     source.await_ready()?;
     source.supervise(|| {
         compare(session, &source)?;
@@ -90,7 +90,7 @@ fn start(source: &Deployment, target: &mut Deployment) -> Result<bool> {
 /// Each target copies its own topic, so that it idles during the other turns.
 fn topic(side: Side) -> &'static str {
     match side {
-        Side::Baseline => "baseline",
+        Side::Baseline | Side::Synced => "baseline",
         Side::Candidate => "candidate",
         Side::Previous => "previous",
     }

@@ -94,7 +94,8 @@ fn trial(session: &mut Session, side: Side, system: &System, memory_mib: u32) ->
         ..Resources::ONE_BROKER
     };
     let deadline = session.deadline().min(Instant::now() + TRIAL_TIMEOUT);
-    let mut deployment = Deployment::launch(side, system, resources, deadline)?;
+    let mut deployment =
+        Deployment::launch(side, system, resources, session.configs(side), deadline)?;
     let outcome = deployment.await_ready().and_then(|()| {
         let volume = &deployment.volume;
         let load = || sustain(session, &deployment, memory_mib);
@@ -169,6 +170,7 @@ mod tests {
     #[test]
     fn requires_latency_and_both_rates() {
         let window = |p99_ms, requests_per_second, consumed_mb_per_second| Outcome {
+            requests: 0,
             p50_ms: 1.0,
             request_bytes: 1.0,
             p99_ms,

@@ -14,7 +14,7 @@ use super::traffic::{Consumer, Outcome, Traffic};
 use crate::cluster;
 use crate::load::BatchShape;
 
-const TOPIC: &str = "keyed";
+pub(super) const TOPIC: &str = "keyed";
 const WORKLOAD: &str = "100 keyed records per request";
 const WARM_UP: Duration = Duration::from_secs(180);
 const PARTITIONS: i32 = 100;
@@ -50,17 +50,18 @@ fn window(traffic: Traffic, deployment: &Deployment) -> Result<Outcome> {
         let mut connection = deployment.connect_tls(&route.address)?;
         // Completes the handshake before the window.
         connection.brokers()?;
-        producers.push((position, connection, request(&route.partitions, traffic.shape)?));
+        let batch = BatchShape { batch_records: BATCH_RECORDS, ..traffic.shape };
+        producers.push((position, connection, request(&route.partitions, batch)?));
     }
     traffic.run_with(deployment, producers, &mut consumers)
 }
 
-/// Keys spread a producer's records, so a request has a small batch for every partition.
-fn request(partitions: &[i32], shape: BatchShape) -> Result<Bytes> {
+/// Keys spread a producer's records, so a request has a batch of `shape` for every partition.
+pub(super) fn request(partitions: &[i32], shape: BatchShape) -> Result<Bytes> {
     let value = vec![0x5a_u8; shape.record_bytes];
     let batches = partitions.iter().map(|&index| {
         let mut batch = BatchBuilder::new(BatchOptions::default());
-        for record in 0..BATCH_RECORDS {
+        for record in 0..shape.batch_records {
             let key = format!("customer-{index:04}-{record:02}");
             batch.append(kafka::now_ms(), Some(key.as_bytes()), Some(value.as_slice()));
         }

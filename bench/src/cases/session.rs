@@ -3,17 +3,19 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::progress::step;
 use barnabas_testkit::system::System;
+use barnabas_testkit::{cache, ensure};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::deployment::{Deployment, Resources};
 use super::jit;
 use crate::comparison::{Baseline, Contender, Options};
 use crate::measurements::{highest, lowest};
-use crate::report::{Environment, JIT_PERCENT_MAX, Metric, Report, Side, WarmUp, files};
+use crate::report::{
+    Disk, Environment, JIT_PERCENT_MAX, Metric, Report, SYNCED_KAFKA, Side, WarmUp, files,
+};
 
 /// Leaves half a minute of a case's 15 for cleaning up.
 const TIME_LIMIT: Duration = Duration::from_secs(870);
@@ -44,6 +46,8 @@ pub(super) struct Session {
     pub is_brief: bool,
     /// The clusters of [`Session::on_shared_clusters`].
     pub shared: Vec<Deployment>,
+    /// See [`Options::configs`].
+    configs: Vec<String>,
     /// Receives the report after every turn, in case the run is interrupted.
     dir: PathBuf,
     started_at: Instant,
@@ -65,6 +69,9 @@ impl Session {
             environment: Environment::detect(),
             ..Report::default()
         };
+        let disk = Disk::probe(&cache::root());
+        report.environment.disk =
+            disk.inspect_err(|it| println!("cannot probe the disk: {it}")).ok();
         if options.broker.is_some() {
             report.environment.commit = options.commit.as_deref().unwrap_or("unknown").into();
         }
@@ -74,6 +81,7 @@ impl Session {
                 Side::Baseline => report.baseline = Some(name),
                 Side::Candidate => report.candidate = name,
                 Side::Previous => report.previous = Some(name),
+                Side::Synced => report.synced = Some(name),
             }
             systems.push((side, system));
         }
@@ -83,6 +91,7 @@ impl Session {
             is_brief: matches!(options.against, Baseline::Binary(_)),
             shared: Vec::new(),
             time_limit: TIME_LIMIT,
+            configs: options.configs.clone(),
             dir: dir.to_owned(),
             started_at: Instant::now(),
         })
@@ -101,6 +110,23 @@ impl Session {
     pub(super) fn without_kafka(&mut self) {
         self.systems.retain(|(side, _)| *side != Side::Baseline);
         self.report.baseline = None;
+    }
+
+    /// Gives Apache Kafka a second turn in each round, as [`Side::Synced`].
+    pub(super) fn add_synced_kafka(&mut self) {
+        self.report.synced = self.report.baseline.as_ref().map(|_| SYNCED_KAFKA.to_owned());
+    }
+
+    /// Restores Apache Kafka's default after a step as [`Side::Synced`].
+    pub(super) fn stop_syncing(&mut self, deployment: &mut Deployment) {
+        if deployment.side == Side::Synced {
+            self.attempt(Side::Baseline, "stop syncing", |_| deployment.switch_to(Side::Baseline));
+        }
+    }
+
+    /// The additional broker configs of a system.
+    pub(super) fn configs(&self, side: Side) -> &[String] {
+        if side == Side::Candidate { &self.configs } else { &[] }
     }
 
     pub(super) fn candidate(&self) -> Result<System> {
@@ -151,7 +177,8 @@ impl Session {
             if self.shared.iter().any(|running| running.side == side) {
                 continue;
             }
-            let mut deployment = Deployment::launch(side, &system, resources, self.deadline())?;
+            let mut deployment =
+                Deployment::launch(side, &system, resources, self.configs(side), self.deadline())?;
             deployments.extend(self.attempt(side, "start and prepare", |_| {
                 deployment.await_ready()?;
                 deployment.supervise(|| prepare(&deployment))?;
@@ -267,13 +294,19 @@ impl Session {
         mut turn: impl FnMut(&mut Deployment) -> Result<Samples>,
     ) {
         let started_at = Instant::now();
-        let mut order: Vec<_> = (0..deployments.len()).map(|index| (index, 0)).collect();
+        let mut order = Vec::new();
+        for (index, &Deployment { side, .. }) in deployments.iter().enumerate() {
+            order.push((index, side, 0));
+            if side == Side::Baseline && self.report.synced.is_some() {
+                order.push((index, Side::Synced, 0));
+            }
+        }
         for round in 1..=self.scaled(rounds, 1) {
-            for (index, failures) in &mut order {
+            for &mut (index, side, ref mut failures) in &mut order {
                 let idle_cores = settle(deployments, self.scaled(SETTLE_PERIODS_MAX, 1));
-                let deployment = &mut deployments[*index];
-                let side = deployment.side;
+                let deployment = &mut deployments[index];
                 let outcome = self.attempt(side, &format!("{workload}, turn {round}"), |session| {
+                    deployment.switch_to(side)?;
                     for (metric, value) in turn(deployment)? {
                         println!("    {}: {value:.2} {}", metric.name, metric.unit);
                         session.report.record(side, workload, metric, value)?;
@@ -283,9 +316,10 @@ impl Session {
                     // Keeps this system's writeback out of the other's turn.
                     deployment.volume.flush()
                 });
+                self.stop_syncing(deployment);
                 *failures += u32::from(outcome.is_none());
             }
-            order.retain(|(_, failures)| *failures < FAILURES_MAX);
+            order.retain(|(.., failures)| *failures < FAILURES_MAX);
             order.reverse();
             if started_at.elapsed() / round * (round + 1) > budget {
                 break;
@@ -343,6 +377,7 @@ mod tests {
             is_brief: false,
             shared: Vec::new(),
             time_limit: TIME_LIMIT,
+            configs: Vec::new(),
             dir: dir.path().to_owned(),
             started_at: Instant::now(),
         };

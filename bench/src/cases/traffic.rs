@@ -14,7 +14,7 @@ use crate::cluster;
 use crate::load::{self, BatchShape, Latencies, PARTITIONS, Position, Route};
 use crate::measure::BULK;
 use crate::measurements::{GB, as_f64};
-use crate::report::{CPU, Metric, REQUEST_SIZE};
+use crate::report::{CPU, Metric, REQUEST_SIZE, Side};
 
 /// The topic of the producers.
 pub(super) const LIVE: &str = "live";
@@ -24,6 +24,8 @@ const GRACE: Duration = Duration::from_secs(1);
 /// A system sustains a rate if it achieves this part of it, within [`SUSTAINED_P99_MS`].
 const SUSTAINED_SHARE: f64 = 0.97;
 const SUSTAINED_P99_MS: f64 = 250.0;
+/// The JVM is warm already, except for the code that syncs.
+const SYNCED_WARM_UP: Duration = Duration::from_secs(30);
 
 /// A position in the sending order, the connection to a leader, and the request to repeat.
 pub(super) type Producer = (i32, Connection, Bytes);
@@ -90,6 +92,8 @@ pub(super) struct Traffic {
 pub(super) struct Outcome {
     pub p50_ms: f64,
     pub p99_ms: f64,
+    /// The acknowledged requests.
+    pub requests: u64,
     pub requests_per_second: f64,
     /// The mean size of the Produce requests.
     pub request_bytes: f64,
@@ -110,6 +114,7 @@ impl Traffic {
     }
 
     /// Warms up with `window`, halves the rate until every system sustains it, and takes turns.
+    /// Kafka with syncs gets the same rate, whether or not it sustains it.
     pub(super) fn compare(
         mut self,
         session: &mut Session,
@@ -121,6 +126,15 @@ impl Traffic {
         session.warm_up_all(deployments, workload, warm_up, |deployment| {
             Ok(window(self, deployment)?.cpu_seconds_per_gb)
         });
+        session.add_synced_kafka();
+        for kafka in deployments.iter_mut().filter(|it| it.side == Side::Baseline) {
+            session.attempt(Side::Synced, &format!("{workload}, warm-up"), |session| {
+                kafka.switch_to(Side::Synced)?;
+                let cost = || Ok(window(self, kafka)?.cpu_seconds_per_gb);
+                session.warm_up(kafka, workload, SYNCED_WARM_UP, cost)
+            });
+            session.stop_syncing(kafka);
+        }
         session.attempt_all(deployments, "find a sustained rate", |deployment| {
             for _ in 0..2 {
                 let Outcome { requests_per_second, p99_ms, .. } = window(self, deployment)?;
@@ -133,7 +147,7 @@ impl Traffic {
             Ok(())
         });
         session.take_turns(deployments, workload, 3, session.time_share(1), |deployment| {
-            let outcome = window(self, deployment)?;
+            let (outcome, usages) = deployment.count_writes(|| window(self, deployment))?;
             let cpu = Metric::cost(CPU, "s/GB");
             let mut samples = vec![
                 (cpu, outcome.cpu_seconds_per_gb),
@@ -144,6 +158,11 @@ impl Traffic {
             ];
             if outcome.consumed_mb_per_second > 0.0 {
                 samples.push((Metric::check("consumed", "MB/s"), outcome.consumed_mb_per_second));
+            }
+            // All brokers share the volume, and each stores every request.
+            let copies = as_f64(outcome.requests * deployment.cluster.brokers().len() as u64);
+            for usage in usages {
+                samples.extend(usage.per_request("broker", copies, outcome.request_bytes));
             }
             Ok(samples)
         });
@@ -181,6 +200,7 @@ impl Traffic {
                 Ok(Outcome {
                     p50_ms: as_f64(histogram.value_at_quantile(0.5)) / 1e3,
                     p99_ms: as_f64(histogram.value_at_quantile(0.99)) / 1e3,
+                    requests: batches,
                     requests_per_second,
                     request_bytes,
                     consumed_mb_per_second: consumed / 1e6 / longest.as_secs_f64(),

@@ -1,4 +1,4 @@
-//! Renders comparisons as an SVG bar chart. Each pair of bars has its own linear scale from zero.
+//! Renders comparisons as an SVG bar chart. Each group of bars has its own linear scale from zero.
 
 use super::{Better, Report, Row, Side, format_number};
 use crate::measurements::{highest, lowest, median};
@@ -7,9 +7,11 @@ const WIDTH: u32 = 850;
 const MARGIN: f64 = 20.0;
 const BARS_X: f64 = 370.0;
 const BARS_WIDTH: f64 = 370.0;
-const ROW_HEIGHT: u32 = 58;
-/// The baseline's and the candidate's.
-const COLORS: [&str; 2] = ["#afb8c1", "#218bff"];
+const BAR_PITCH: u32 = 18;
+const ROW_GAP: u32 = 22;
+/// The bars of a comparison, from the top.
+const BARS: [(Side, &str); 3] =
+    [(Side::Baseline, "#afb8c1"), (Side::Synced, "#6e7781"), (Side::Candidate, "#218bff")];
 const MUTED: &str = r##"fill="#59636e" font-size="13""##;
 const BOLD: &str = r#"font-weight="bold" font-size="15""#;
 
@@ -18,16 +20,28 @@ pub(super) struct Pair<'a> {
     pub title: &'a str,
     pub conditions: &'a str,
     pub unit: &'a str,
+    pub report: &'a Report,
     pub row: &'a Row,
+}
+
+impl Pair<'_> {
+    /// The sides with a bar, and their colors.
+    fn sides(&self) -> impl Iterator<Item = (Side, &'static str)> {
+        BARS.into_iter().filter(|&(side, _)| {
+            !self.row.samples(side).is_empty()
+                && self.report.caveat_against(side, self.row).is_none()
+        })
+    }
 }
 
 /// Draws all fair comparisons of one case.
 pub(super) fn of_case(report: &Report) -> String {
-    let rows = report.fair_rows().filter(|row| row.ratio().is_some());
+    let rows = report.fair_rows().filter(|row| row.ratio(Side::Baseline).is_some());
     let pairs = rows.map(|row| Pair {
         title: &row.metric.name,
         conditions: &row.workload,
         unit: &row.metric.unit,
+        report,
         row,
     });
     svg(report, &Vec::from_iter(pairs))
@@ -36,14 +50,17 @@ pub(super) fn of_case(report: &Report) -> String {
 /// Draws `pairs`, with the names of the systems in `legend`.
 pub(super) fn svg(legend: &Report, pairs: &[Pair<'_>]) -> String {
     let mut body = String::new();
-    for (side, x) in [(Side::Baseline, BARS_X), (Side::Candidate, BARS_X + 180.0)] {
-        body += &bar(x, 18, 14.0, COLORS[side as usize]);
+    let is_drawn = |entry: &_| pairs.iter().flat_map(Pair::sides).any(|it| it == *entry);
+    let mut x = BARS_X;
+    for (side, color) in BARS.into_iter().filter(is_drawn) {
+        body += &bar(x, 18, 14.0, color);
         body += &text(x + 20.0, 30, "", legend.name(side));
+        x += 180.0;
     }
     let mut y = 54;
     for pair in pairs {
-        body += &bars(pair, y);
-        y += ROW_HEIGHT;
+        body += &bars(pair, &mut y);
+        y += ROW_GAP;
     }
     let note = "Shorter is better. Bars show medians, lines show ranges, and each pair has its \
                 own scale.";
@@ -59,14 +76,17 @@ pub(super) fn svg(legend: &Report, pairs: &[Pair<'_>]) -> String {
     )
 }
 
-fn bars(&Pair { title, conditions, unit, row }: &Pair<'_>, top: u32) -> String {
+/// Advances `next_y` past the bars.
+fn bars(pair: &Pair<'_>, next_y: &mut u32) -> String {
+    let (&Pair { title, conditions, unit, row, .. }, top) = (pair, *next_y);
     let direction = if row.metric.better == Better::Higher { " (longer is better)" } else { "" };
     let mut body = text(MARGIN, top + 12, BOLD, &format!("{title}{direction}"));
     body += &text(MARGIN, top + 30, MUTED, conditions);
-    let scale = BARS_WIDTH / highest(&row.baseline).max(highest(&row.candidate));
-    for (values, color, y) in
-        [(&row.baseline, COLORS[0], top), (&row.candidate, COLORS[1], top + 18)]
-    {
+    let longest = pair.sides().map(|(side, _)| highest(row.samples(side))).fold(0.0, f64::max);
+    let scale = BARS_WIDTH / longest;
+    for (side, color) in pair.sides() {
+        let (values, y) = (row.samples(side), *next_y);
+        *next_y += BAR_PITCH;
         let [from, to] = [lowest(values), highest(values)].map(|value| BARS_X + value * scale);
         body += &bar(BARS_X, y, (median(values) * scale).max(1.0), color);
         body += &format!("<path d=\"M{from:.1} {}H{to:.1}\" stroke=\"#1f2328\"/>\n", y + 7);

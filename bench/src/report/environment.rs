@@ -6,6 +6,8 @@ use std::process::Command;
 use barnabas_testkit::{process, repository};
 use serde::{Deserialize, Serialize};
 
+use super::Disk;
+
 const UNKNOWN: &str = "unknown";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -21,6 +23,9 @@ pub(crate) struct Environment {
     pub java: String,
     /// `/proc/loadavg` before the run.
     pub load_average: String,
+    /// Absent in results from before acknowledgements were durable, or if the probe failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<Disk>,
 }
 
 impl Environment {
@@ -39,6 +44,7 @@ impl Environment {
             cgroup_version: if is_v2 { 2 } else { 1 },
             java: first_line("java", &["--version"]),
             load_average: field("/proc/loadavg", ""),
+            disk: None,
         }
     }
 }

@@ -38,6 +38,10 @@ pub(crate) fn documentation(root: &Path, cases: &[(&str, bool)]) -> Result<Vec<(
     let mut reports = Vec::new();
     for (case, needs_baseline) in cases {
         let file = format!("{PUBLISHED}/{case}.json");
+        // A new case has no results yet.
+        if !root.join(&file).exists() {
+            continue;
+        }
         let report = load(&root.join(&file), *needs_baseline).context(&file)?;
         details += &format!("\n## `{case}`\n\n{}", markdown::section(&report));
         // Users see comparisons only with Apache Kafka.

@@ -20,8 +20,10 @@ pub(crate) fn section(report: &Report) -> String {
 }
 
 fn results(report: &Report) -> String {
+    // A comparison of two binaries has no baseline.
+    let reference = if report.baseline.is_some() { Side::Baseline } else { Side::Previous };
     let rows = report.rows.iter().map(|row| {
-        let sides = [&row.baseline, &row.previous, &row.candidate];
+        let sides = [&row.baseline, &row.synced, &row.previous, &row.candidate];
         let present = sides.iter().filter(|values| !values.is_empty());
         let mut counts: Vec<_> = present.map(|values| values.len().to_string()).collect();
         if counts.iter().all(|count| *count == counts[0]) {
@@ -31,30 +33,48 @@ fn results(report: &Report) -> String {
             format!("{}, {}", row.label(), row.metric.unit),
             counts.join(" / "),
             spread(&row.baseline),
+            spread(&row.synced),
             spread(&row.previous),
             spread(&row.candidate),
-            ratio(row),
+            ratio(row, reference),
+            ratio(row, Side::Synced),
             note(report, row),
         ]
     });
-    let [baseline, previous, candidate] = names(report);
-    table(["Measurement", "Samples", baseline, previous, candidate, "Ratio", "Note"], rows)
+    let [baseline, synced, previous, candidate] = names(report);
+    let (ratio, synced_ratio) = ("Ratio", "Ratio with fsync");
+    table(
+        [
+            "Measurement",
+            "Samples",
+            baseline,
+            synced,
+            previous,
+            candidate,
+            ratio,
+            synced_ratio,
+            "Note",
+        ],
+        rows,
+    )
 }
 
-fn names(report: &Report) -> [&str; 3] {
-    [Side::Baseline, Side::Previous, Side::Candidate].map(|side| report.name(side))
+fn names(report: &Report) -> [&str; 4] {
+    [Side::Baseline, Side::Synced, Side::Previous, Side::Candidate].map(|side| report.name(side))
 }
 
-fn ratio(row: &Row) -> String {
-    match row.ratio() {
+fn ratio(row: &Row, side: Side) -> String {
+    match row.ratio(side) {
         Some(ratio) if ratio < 0.01 => "< 0.01".to_owned(),
         ratio => ratio.map_or_else(|| "–".to_owned(), format_number),
     }
 }
 
 fn note(report: &Report, row: &Row) -> String {
+    let synced = report.synced_note(row);
     let notes = [
         report.caveat(row),
+        synced.as_deref(),
         row.baseline_keeps_up().then_some("no lead"),
         row.has_regressed().then_some("regression"),
     ];
@@ -107,8 +127,9 @@ fn warm_ups(report: &Report) -> String {
         let costs = &warm_up.cpu_seconds_per_gb;
         let last: Vec<_> =
             costs[costs.len().saturating_sub(3)..].iter().copied().map(format_number).collect();
+        let suffix = if warm_up.system == report.name(Side::Synced) { ", with fsync" } else { "" };
         [
-            warm_up.workload.clone(),
+            format!("{}{suffix}", warm_up.workload),
             warm_up.seconds.to_string(),
             last.join(", "),
             format!("{:.0} %", warm_up.jit_percent),
@@ -133,6 +154,9 @@ fn conditions(report: &Report) -> String {
         "Measured at `{commit}`: {cores} cores ({cpu}),\n\
          {kernel}, cgroup v{cgroup_version}{java}.\n"
     );
+    if let Some(disk) = &report.environment.disk {
+        text += &disk.describe();
+    }
     if report.is_quick {
         text += "This quick run had no proper warm-up. Do not compare its values.\n";
     }

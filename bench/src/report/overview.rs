@@ -3,7 +3,7 @@
 use barnabas_testkit::error::{Context, Failure, Result};
 
 use super::chart::{self, Pair};
-use super::{CPU, Report, Row, Side, format_number, markdown};
+use super::{CPU, Disk, Report, Row, Side, format_number, markdown};
 use crate::measurements::median;
 
 /// A row of a published report, and its labels for users.
@@ -56,6 +56,18 @@ const FOUR_REPLAYS: Workload = Workload {
     name: "four replaying consumers",
     conditions: "4 consumers replay from a slow disk",
 };
+const LIMITED: Workload = Workload {
+    case: "limited-disk",
+    name: "1 KiB for each of 100 partitions",
+    conditions: "100 × 1 KiB per request, disk with 3,000 IOPS and 125 MB/s",
+};
+const SPREAD: Workload =
+    Workload { case: "device-writes", conditions: "100 × 1 KiB per request", ..LIMITED };
+const LARGE: Workload = Workload {
+    case: "device-writes",
+    name: "256 KiB for each of 4 partitions",
+    conditions: "4 × 256 KiB per request",
+};
 const KILLED: Workload =
     Workload { case: "failover", name: "killed leader", conditions: "the leader is killed" };
 const SILENT: Workload =
@@ -85,6 +97,26 @@ const COMPARED: [Entry; 13] = [
     FOUR_REPLAYS.entry("replay", "Consumer throughput"),
 ];
 
+/// An entry is shown if its published result includes [`Side::Synced`].
+const DURABILITY: [Entry; 16] = [
+    PRODUCTION.entry(CPU, "CPU time per GB produced"),
+    PRODUCTION.entry("produce p50", "Produce latency, median"),
+    PRODUCTION.entry("produce p99", "Produce latency, p99"),
+    PRODUCTION.entry("achieved rate", "Achieved rate"),
+    SMALL.entry(CPU, "CPU time per GB produced"),
+    SMALL.entry("produce p50", "Produce latency, median"),
+    SMALL.entry("produce p99", "Produce latency, p99"),
+    SMALL.entry("achieved rate", "Achieved rate"),
+    LIMITED.entry("peak", "Peak throughput"),
+    SPREAD.entry("flushes of a leader", "Device flushes of the leader"),
+    SPREAD.entry("flushes of a follower", "Device flushes of a follower"),
+    SPREAD.entry("write requests of a leader", "Device writes of the leader"),
+    SPREAD.entry("bytes of a leader", "Bytes written by the leader"),
+    SPREAD.entry("bytes of a follower", "Bytes written by a follower"),
+    LARGE.entry("bytes of a leader", "Bytes written by the leader"),
+    LARGE.entry("bytes of a follower", "Bytes written by a follower"),
+];
+
 const FAILOVER: [Entry; 4] = [
     KILLED.entry("wait of a Java producer", "Wait of a Java producer"),
     KILLED.entry("wait of a librdkafka producer", "Wait of a librdkafka producer"),
@@ -101,12 +133,14 @@ const SIZING: [Entry; 5] = [
 ];
 
 /// The tables of the performance page, by the names of their blocks. The comparison includes every
-/// row in which Apache Kafka keeps up, whether or not it has a label.
-pub(super) fn tables(reports: &[Report]) -> Result<[(&'static str, String); 3]> {
+/// row in which Apache Kafka keeps up, whether or not it has a label, unless another table has it.
+pub(super) fn tables(reports: &[Report]) -> Result<[(&'static str, String); 4]> {
+    let mut durable = DURABILITY.to_vec();
+    durable.retain(|entry| entry.find(reports).is_ok_and(|(_, row)| !row.synced.is_empty()));
     let mut compared = lines(reports, &[&CHARTED[..], &COMPARED[..]].concat())?;
     for report in reports {
         for row in report.fair_rows().filter(|row| row.baseline_keeps_up()) {
-            let mut listed = CHARTED.iter().chain(&COMPARED).chain(&FAILOVER);
+            let mut listed = CHARTED.iter().chain(&COMPARED).chain(&FAILOVER).chain(&durable);
             if !listed.any(|entry| entry.matches(report, row)) {
                 compared.push(Line { label: row.label(), unit: &row.metric.unit, report, row });
             }
@@ -114,14 +148,19 @@ pub(super) fn tables(reports: &[Report]) -> Result<[(&'static str, String); 3]> 
     }
     compared.sort_by_key(|line| line.row.baseline_keeps_up());
     let (legend, _) = CHARTED[0].find(reports)?;
+    let [baseline, synced, candidate] =
+        [Side::Baseline, Side::Synced, Side::Candidate].map(|side| legend.name(side));
     let table = |first, lines: Vec<Line<'_>>| {
-        let header = [first, legend.name(Side::Baseline), legend.name(Side::Candidate), "Note"];
-        markdown::table(header, lines.iter().map(Line::cells))
+        let cells = lines.iter().map(|line| line.cells(legend));
+        markdown::table([first, baseline, synced, candidate, "Note"], cells)
     };
+    let disk = legend.environment.disk.as_ref();
+    let disk = disk.map_or_else(|| "The disk was not probed.\n".to_owned(), Disk::describe);
     Ok([
         ("comparison", table("Measurement", compared)),
         ("failover", table("Measurement", lines(reports, &FAILOVER)?)),
         ("memory", table("Resource", lines(reports, &SIZING)?)),
+        ("durability", format!("{}\n{disk}", table("Measurement", lines(reports, &durable)?))),
     ])
 }
 
@@ -131,7 +170,13 @@ pub(super) fn chart(reports: &[Report]) -> Result<String> {
     for entry in &CHARTED {
         let row = entry.fair_row(reports)?;
         let (title, conditions) = (entry.title, entry.workload.conditions);
-        pairs.push(Pair { title, conditions, unit: unit(row), row });
+        pairs.push(Pair {
+            title,
+            conditions,
+            unit: unit(row),
+            report: entry.find(reports)?.0,
+            row,
+        });
     }
     Ok(chart::svg(CHARTED[0].find(reports)?.0, &pairs))
 }
@@ -139,7 +184,8 @@ pub(super) fn chart(reports: &[Report]) -> Result<String> {
 /// The README's figures, with links to the files `chart` and `details`.
 pub(super) fn summary(reports: &[Report], chart: &str, details: &str) -> Result<String> {
     let [cpu, latency, start, _] = CHARTED.map(|entry| entry.fair_row(reports));
-    let cpu_percent = 100.0 * cpu?.ratio().context("the CPU time of a system is missing")?;
+    let cpu_percent =
+        100.0 * cpu?.ratio(Side::Baseline).context("the CPU time of a system is missing")?;
     let [latency, start] = [latency?, start?].map(|row| {
         let [ours, theirs] = [&row.candidate, &row.baseline].map(|it| amount(it, unit(row)));
         format!("**{ours} instead of {theirs}**")
@@ -151,11 +197,36 @@ pub(super) fn summary(reports: &[Report], chart: &str, details: &str) -> Result<
          **{cpu_percent:.0}% of the CPU time**,\n\
          acknowledges 99% of writes within {latency},\n\
          and starts in {start}.\n\
+         {}\
          Nothing was measured on more than two cores, and Kafka is as good or better in\n\
          [{kept_up} of {} comparisons]({details}).\n\n\
          ![Barnabas and Apache Kafka under equal resource limits]({chart})\n",
+        durability(reports)?,
         fair().count()
     ))
+}
+
+/// The README's sentences on Kafka with the same guarantee, and on the disk.
+fn durability(reports: &[Report]) -> Result<String> {
+    let [(report, cpu), (_, latency)] = [CHARTED[0].find(reports)?, CHARTED[1].find(reports)?];
+    let Some(ratio) = cpu.ratio(Side::Synced) else { return Ok(String::new()) };
+    let (_, rate) = PRODUCTION.entry("achieved rate", "").find(reports)?;
+    let cost = if rate.differs(Side::Synced) {
+        let [theirs, ours] = [&rate.synced, &rate.candidate].map(|it| format_number(median(it)));
+        format!("sustains only {theirs} of the {ours} requests/s")
+    } else {
+        let caveat = report.synced_note(cpu).map(|it| format!(" ({it})")).unwrap_or_default();
+        let p99 = amount(&latency.synced, unit(latency));
+        format!("needs {:.1} times Barnabas's CPU time, with a p99 of {p99}{caveat}", ratio.recip())
+    };
+    let mut text = format!(
+        "Barnabas syncs these writes before it acknowledges them, and Kafka by default does not.\n\
+         With `log.flush.interval.messages=1`, Kafka {cost}.\n"
+    );
+    if report.environment.disk.as_ref().is_some_and(|disk| !disk.seems_to_flush()) {
+        text += "The measured disk probably does not really flush, so expect higher latencies.\n";
+    }
+    Ok(text)
 }
 
 /// A line of a table.
@@ -167,11 +238,21 @@ struct Line<'a> {
 }
 
 impl Line<'_> {
-    fn cells(&self) -> [String; 4] {
+    /// Marks a comparison that is older than `legend`, the README's result.
+    fn cells(&self, legend: &Report) -> [String; 5] {
         let Self { label, unit, report, row } = self;
-        let notes = [report.caveat(row), row.baseline_keeps_up().then_some("no lead")];
+        let is_older = legend.environment.disk.is_some() && report.environment.disk.is_none();
+        let synced = report.synced_note(row);
+        let notes = [
+            report.caveat(row),
+            synced.as_deref(),
+            row.baseline_keeps_up().then_some("no lead"),
+            (is_older && row.is_compared()).then_some("without syncs"),
+        ];
         let note = Vec::from_iter(notes.into_iter().flatten()).join(", ");
-        [label.clone(), amount(&row.baseline, unit), amount(&row.candidate, unit), note]
+        let [baseline, synced, candidate] =
+            [&row.baseline, &row.synced, &row.candidate].map(|values| amount(values, unit));
+        [label.clone(), baseline, synced, candidate, note]
     }
 }
 

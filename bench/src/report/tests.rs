@@ -146,7 +146,8 @@ fn overview_includes_every_unfavourable_result() {
     let mut reports = published();
     reports.push(report(Metric::cost, &[5.0], &[20.0]));
     let [(_, comparison), ..] = overview::tables(&reports).unwrap();
-    assert!(comparison.contains("| a<b: p99 | 5.00 ms | 20.0 ms | no lead |"), "{comparison}");
+    let line = comparison.lines().find(|it| it.starts_with("| a<b: p99 | 5.00 ms |"));
+    assert!(line.is_some_and(|it| it.contains("| 20.0 ms | no lead")), "{comparison}");
 }
 
 #[test]
@@ -157,5 +158,56 @@ fn readme_rejects_unfair_comparison() {
     for rendered in [overview::chart(&reports), overview::summary(&reports, "", "")] {
         let error = rendered.unwrap_err().to_string();
         assert!(error.contains("unstable warm-up"), "{error}");
+    }
+}
+
+#[test]
+fn judges_synced_kafka_separately() {
+    let mut report = report(Metric::cost, &[10.0], &[4.0]);
+    report.record(Side::Synced, "a<b", Metric::cost("p99", "ms"), 40.0).unwrap();
+    let text = markdown::section(&report);
+    assert!(text.contains("| 10.0 | 40.0 | 4.00 | 0.40 | 0.10 |"), "{text}");
+    assert!(chart::of_case(&report).contains(">40.0 ms<"));
+
+    report.warm_ups.push(WarmUp {
+        system: SYNCED_KAFKA.to_owned(),
+        workload: "a<b".to_owned(),
+        seconds: 30,
+        is_stable: false,
+        cpu_seconds_per_gb: Vec::new(),
+        jit_percent: 0.0,
+    });
+    assert!(markdown::section(&report).contains("| unstable warm-up with fsync |"));
+    for (side, rate) in [(Side::Baseline, 60.0), (Side::Synced, 20.0), (Side::Candidate, 60.0)] {
+        report.record(side, "a<b", Metric::check("rate", "1/s"), rate).unwrap();
+    }
+    assert!(markdown::section(&report).contains("| unequal load with fsync |"));
+    let svg = chart::of_case(&report);
+    assert!(svg.contains(">10.0 ms<") && !svg.contains(">40.0 ms<"), "{svg}");
+}
+
+#[test]
+fn overview_shows_cost_of_durability_and_marks_older_results() {
+    let mut reports = published();
+    reports[0].rows.iter_mut().for_each(|row| row.synced.clone_from(&row.baseline));
+    reports[0].environment.disk = Some(Disk { has_write_cache: true, flush_ms: 0.1 });
+    reports[2].environment.disk = None;
+    let [(_, comparison), .., (_, durability)] = overview::tables(&reports).unwrap();
+    assert!(comparison.contains("without syncs"), "{comparison}");
+    assert!(durability.contains(SYNCED_KAFKA) && durability.contains("0.10 ms"), "{durability}");
+    let summary = overview::summary(&reports, "", "").unwrap();
+    assert!(summary.contains("messages=1") && summary.contains("not really flush"), "{summary}");
+
+    reports[0].rows.iter_mut().for_each(|row| row.synced = vec![7.0]);
+    let summary = overview::summary(&reports, "", "").unwrap();
+    assert!(summary.contains("sustains only 7.00 of"), "{summary}");
+}
+
+#[test]
+fn doubts_fast_or_absent_flushes() {
+    for (has_write_cache, flush_ms, expected) in
+        [(true, 0.1, false), (false, 9.0, false), (true, 9.0, true)]
+    {
+        assert_eq!(Disk { has_write_cache, flush_ms }.seems_to_flush(), expected);
     }
 }

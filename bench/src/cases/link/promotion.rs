@@ -30,7 +30,7 @@ pub(super) fn run(session: &mut Session, source: &Deployment) -> Result<()> {
         session.attempt(side, &format!("{WORKLOAD}, turn {round}"), |session| {
             // A new broker has no freed memory to reuse.
             let resources = Resources::ONE_BROKER;
-            let mut target = Deployment::launch(side, &system, resources, session.deadline())?;
+            let mut target = Deployment::launch(side, &system, resources, &[], session.deadline())?;
             target.await_ready()?;
             let quiet = session.window(10);
             for (metric, value) in target.supervise(|| migrate(source, &target, quiet))? {
