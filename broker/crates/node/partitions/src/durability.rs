@@ -1,4 +1,4 @@
-//! A replica's side of the [rounds](crate::rounds): requesting a sync, and waiting for it.
+//! A replica's side of its directory's rounds: requesting a sync, and waiting for it.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

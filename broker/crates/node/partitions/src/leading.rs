@@ -36,8 +36,8 @@ impl Partitions {
         Ok(high_watermark)
     }
 
-    /// Waits until the leader and all live followers have durably deleted everything below `before`.
-    /// Returns the low watermark.
+    /// Waits until the leader and all live followers have durably deleted everything below
+    /// `before`. Returns the low watermark.
     ///
     /// # Errors
     ///

@@ -39,7 +39,6 @@ mod remote_log;
 mod remote_read;
 mod replayed;
 mod replica;
-mod rounds;
 mod settings;
 mod space;
 mod space_report;

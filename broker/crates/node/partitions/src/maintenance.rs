@@ -2,7 +2,7 @@
 
 mod idle;
 
-pub(super) use idle::{VOLUME_SYNC_MIN_LOGS, finish_writes, sync_volume};
+pub(super) use idle::{finish_writes, sync_volume};
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,6 +5,7 @@ mod open;
 mod removal;
 mod replica_map;
 mod resolve;
+mod rounds;
 mod unopened;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ use tokio::sync::Notify;
 use crate::moves::Moves;
 use crate::{
     Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey,
-    RemoteLog, Replica, Settings, UsageLimits, Waiters, rounds,
+    RemoteLog, Replica, Settings, UsageLimits, Waiters,
 };
 use removal::{Removal, purge_checkpoints};
 use replica_map::ReplicaMap;

@@ -2,7 +2,7 @@
 //!
 //! | Part | Content |
 //! | --- | --- |
-//! | block | generation, sequence, oldest needed sequence, length `u32`, entries, CRC-32C, padding |
+//! | block | generation, sequence, first needed sequence, length `u32`, entries, CRC-32C, padding |
 //! | entry | marker, partition, topic, log start and end, segment, position, length, records |
 
 use barnabas_records::crc::crc32c;

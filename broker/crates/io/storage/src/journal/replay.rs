@@ -187,7 +187,8 @@ impl Replayed {
         let has_bounds =
             needed_from == BOUNDS_SEQUENCE + 1 || blocks.contains_key(&BOUNDS_SEQUENCE);
         if !has_bounds || !needed.keys().copied().eq((needed_from..).take(needed.len())) {
-            tracing::error!(dir = %self.dir.display(), "the journal is damaged: records may be lost");
+            let dir = self.dir.display();
+            tracing::error!(%dir, "the journal is damaged: records may be lost");
             self.is_complete = false;
         }
         for at in blocks.get(&BOUNDS_SEQUENCE).into_iter().chain(needed.values()) {

@@ -4,10 +4,8 @@ use std::sync::Arc;
 
 use barnabas_storage::LogError;
 
+use crate::syncs::VOLUME_SYNC_MIN_LOGS;
 use crate::{LogDir, Partitions, Replica};
-
-/// Number of logs from which one volume-wide sync is faster than syncing each.
-pub(crate) const VOLUME_SYNC_MIN_LOGS: usize = 32;
 
 /// Makes idle logs durable.
 pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Replica>]) {

@@ -57,8 +57,8 @@ pub(super) fn loss_action(
     if is_last || (allows_unclean && is_active) { LossAction::Accept } else { LossAction::Wait }
 }
 
-/// Chooses the action for a [`Loss::Tail`] where [`loss_action`] waits. The last leader resumes once
-/// no other replica is eligible, as it would after any crash without durable acknowledgements.
+/// Chooses the action for a [`Loss::Tail`] where [`loss_action`] waits. The last leader resumes
+/// once no other replica is eligible, as it would after any crash without durable acknowledgements.
 pub(super) fn tail_action(partition: &PartitionImage, me: i32) -> LossAction {
     let is_last = partition.directory(me) == Some(Uuid::LOST_DIR)
         && is_cleanly_electable(partition, me)

@@ -21,8 +21,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep_until;
 
 use self::files::{Files, Prepared};
-use crate::maintenance::VOLUME_SYNC_MIN_LOGS;
-use crate::syncs::{Syncs, UnsyncedBytes};
+use crate::syncs::{Syncs, UnsyncedBytes, VOLUME_SYNC_MIN_LOGS};
 use crate::{LogDir, PartitionKey, Partitions, Replica};
 
 /// The pause after a job has failed for lack of space or another resource.

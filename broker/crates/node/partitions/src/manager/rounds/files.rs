@@ -11,8 +11,8 @@ use barnabas_storage::journal::{Journal, JournalFile};
 use barnabas_storage::{LogError, Severity};
 use tokio::time::Instant;
 
-use crate::maintenance::VOLUME_SYNC_MIN_LOGS;
 use crate::space::FreeSpace;
+use crate::syncs::VOLUME_SYNC_MIN_LOGS;
 use crate::{LogDir, PartitionKey, Partitions};
 
 const FIRST_BYTES: u64 = 1 << 20;
