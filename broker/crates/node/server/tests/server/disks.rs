@@ -128,6 +128,7 @@ async fn directory_failure_affects_only_its_partitions() {
     let still = broker.produce(&bad);
     assert!(matches!(still, Err(PartitionError::Offline)), "until the next start");
     broker.produce(&good).unwrap();
+    good.sync(broker.node.clock.as_ref()).unwrap();
     assert!(DiskBroker::read(&good).unwrap().range.is_some());
     assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
     // Reported at once, not with the next heartbeat a minute later.
@@ -155,6 +156,7 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
     let replica = broker.in_dir("/a");
     broker.produce(&replica).unwrap();
     broker.produce(&replica).unwrap();
+    replica.sync(broker.node.clock.as_ref()).unwrap();
     let watch = DiskBroker::watch(&replica);
     broker.fail("write", "leader-epoch-checkpoint");
     assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);

@@ -166,7 +166,7 @@ async fn flush_messages_1_syncs_before_response() {
     let response = client.produce(0, plain(&server, b"value")).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     let replica = server.node.replicas.partitions.all().pop().unwrap();
-    assert_eq!(replica.log.recovery_point(), 1);
+    assert_eq!(replica.log.durable_end(), 1);
 }
 
 #[tokio::test]

@@ -61,8 +61,7 @@ async fn leader_appends_marker_on_full_volume() {
     assert!(matches!(broker.produce(&replica), Err(PartitionError::NoSpace)));
     assert_eq!(replica.last_stable_offset(), 0);
     broker.append(&replica, marker(0), Origin::Coordinator).unwrap();
-    assert_eq!(replica.last_stable_offset(), 2);
-    replica.wait_for_sync(2).await.unwrap();
+    crate::support::until("the marker", async || replica.last_stable_offset() == 2).await;
     broker.stop().await;
 }
 

@@ -67,6 +67,7 @@ async fn member_sees_only_own_topics_that_it_may_describe() {
     for _ in 0..3 {
         replica.produce(&batch, false, true, clock).unwrap();
     }
+    replica.sync(clock).unwrap();
     replica.delete_records(2).unwrap();
     measure(&broker.node, Meter::StoredBytes).await;
     let dir = client("alice").call(4, &request).await.results.remove(0);

@@ -20,6 +20,7 @@ pub(crate) fn append(node: &Node, replica: &Replica, batch: EncodedBatch) {
     let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
     let waiters = &node.replicas.partitions.waiters;
     replica.append(&[batch], source, node.clock.as_ref(), waiters).unwrap();
+    replica.sync(node.clock.as_ref()).unwrap();
 }
 
 /// The marker that ends a transaction of a producer in epoch 0.
