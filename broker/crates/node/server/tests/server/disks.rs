@@ -229,6 +229,7 @@ async fn full_volume_rejects_records_until_there_is_space() {
     assert!(matches!(rejected, PartitionError::NoSpace), "{rejected}");
     assert_eq!(rejected.code(), ErrorCode::KAFKA_STORAGE_ERROR);
     assert!(replica.dir().is_full() && !replica.is_offline());
+    broker.until(|_| replica.high_watermark() == accepted).await;
     assert!(DiskBroker::read(&replica).unwrap().range.is_some());
     // The metadata log has reserved space.
     broker.create("more", 2).await;

@@ -23,9 +23,9 @@ fn produce_two(broker: &Broker) {
         builder.append(broker.node.clock.wall_ms(), None, Some(value));
     }
     let records = builder.build().to_bytes();
-    replica
-        .produce(&records, false, true, broker.node.clock.as_ref())
-        .expect("broker should be the leader");
+    let clock = broker.node.clock.as_ref();
+    replica.produce(&records, false, true, clock).expect("broker should be the leader");
+    replica.sync(clock).expect("sync should succeed");
 }
 
 #[tokio::test]
