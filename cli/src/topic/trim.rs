@@ -81,9 +81,18 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
 
 /// The response has no error message.
 fn explanation(code: ErrorCode) -> Option<String> {
-    let text = "the topic is compacted, belongs to the Schema Registry, or is copied by a cluster \
-                link: see `barnabas topic describe`";
-    (code == ErrorCode::POLICY_VIOLATION).then(|| text.to_owned())
+    let text = match code {
+        ErrorCode::POLICY_VIOLATION => {
+            "the topic is compacted, belongs to the Schema Registry, or is copied by a cluster \
+             link: see `barnabas topic describe`"
+        }
+        ErrorCode::REQUEST_TIMED_OUT => {
+            "the records may be deleted, but a replica has not confirmed it: repeat the command \
+             when all brokers are running"
+        }
+        _ => return None,
+    };
+    Some(text.to_owned())
 }
 
 /// Rejects a position past the end, which is probably a typo or intended for another partition.
@@ -149,7 +158,8 @@ mod tests {
     }
 
     #[test]
-    fn explains_only_policy_violations() {
+    fn explains_policy_violations_and_timeouts() {
+        assert!(explanation(ErrorCode::REQUEST_TIMED_OUT).unwrap().contains("may be deleted"));
         assert!(explanation(ErrorCode::POLICY_VIOLATION).unwrap().contains("cluster link"));
         assert_eq!(explanation(ErrorCode::TOPIC_AUTHORIZATION_FAILED), None);
     }
