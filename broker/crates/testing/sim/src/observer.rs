@@ -264,8 +264,10 @@ impl Observer {
                     let members = nodes.iter().filter(|(id, _)| isr.contains(id));
                     let members =
                         members.filter_map(|(_, it)| it.replicas.partitions.get(&replica.key));
+                    // Earlier records are deleted, or durable in the bucket.
+                    let local_start = replica.log.local_start_offset();
                     let synced = members.fold(replica.log.durable_end(), |lowest, member| {
-                        lowest.min(member.log.durable_end().max(now.log_start))
+                        lowest.min(member.log.durable_end().max(local_start))
                     });
                     findings.extend(self.syncs.leads(
                         replica.key,
