@@ -36,7 +36,7 @@ def classify(trace):
     for name, target in TARGET.findall(trace):
         if target.startswith("socket:"):
             calls["socket", name] += 1
-        elif f"/{TOPIC_PREFIX}" in target:
+        elif f"/{TOPIC_PREFIX}" in target or "/.barnabas-journal-" in target:
             calls["log", name] += 1
     return calls
 
