@@ -151,7 +151,7 @@ async fn directory_failure_wakes_idle_readers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn partially_failed_delete_records_wakes_idle_readers() {
+async fn delete_records_needs_no_checkpoint_and_wakes_idle_readers() {
     let broker = DiskBroker::with_topic(4).await;
     let replica = broker.in_dir("/a");
     broker.produce(&replica).unwrap();
@@ -159,7 +159,7 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
     replica.sync(broker.node.clock.as_ref()).unwrap();
     let watch = DiskBroker::watch(&replica);
     broker.fail("write", "leader-epoch-checkpoint");
-    assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
+    assert_eq!(replica.delete_records(1).unwrap(), 1);
     assert_eq!(replica.log.start_offset(), 1);
     crate::support::until("a report", async || watch.has_changed(SessionPosition::default())).await;
     broker.disk.heal();
