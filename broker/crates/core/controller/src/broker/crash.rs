@@ -2,7 +2,7 @@
 //!
 //! Any ELR member blocks the election of the last known leader. A replica that stays in the ELR
 //! despite a crash therefore leaves it again if it turns out to be offline, or if its broker
-//! remains fenced.
+//! goes down before it has finished starting.
 
 #[cfg(test)]
 mod tests;
@@ -71,14 +71,17 @@ impl Controller {
         records
     }
 
-    /// Empties each ELR that only makes a usable last known leader wait for brokers which have
-    /// been recovering for `unclean.leader.election.interval.ms`.
+    /// Empties each ELR that only makes a usable last known leader wait for brokers which began to
+    /// recover `unclean.leader.election.interval.ms` ago, and are down again.
     pub(crate) fn drop_stalled_recoveries(&mut self, now_ms: u64) -> Vec<MetadataRecord> {
         let image = &self.state;
         let mut stalled = BTreeSet::new();
         for broker in image.cluster.brokers().filter(|it| it.fenced && is_recovering(it)) {
             let start_ms = *self.sessions.recovery_starts_ms.entry(broker.id).or_insert(now_ms);
-            if now_ms.saturating_sub(start_ms) >= self.config.unclean_election_interval_ms {
+            let is_due =
+                now_ms.saturating_sub(start_ms) >= self.config.unclean_election_interval_ms;
+            let timeout_ms = self.config.session_timeout_ms;
+            if is_due && !self.sessions.is_live(broker.id, broker.epoch, now_ms, timeout_ms) {
                 stalled.insert(broker.id);
             }
         }

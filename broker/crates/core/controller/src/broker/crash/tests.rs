@@ -4,6 +4,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, RequestDirectoryData, RequestPartitionData, RequestTopicData,
 };
+use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
 
 use super::*;
@@ -252,6 +253,22 @@ fn broker_that_stays_fenced_blocks_last_known_leader_for_minutes() {
     assert_eq!(cluster.partition("t").leader, NO_LEADER);
     wait_minutes(&mut cluster, 6);
     assert_eq!(cluster.partition("t").leader, 2);
+}
+
+#[test]
+fn slow_recovery_stays_eligible_while_its_broker_sends_heartbeats() {
+    let mut cluster = lose_power(cluster());
+    cluster.restart(2, false);
+    register(&mut cluster, 1);
+    for _ in 0..20 {
+        cluster.now += 60_000;
+        let starting = heartbeat(1, cluster.broker(1).epoch);
+        cluster.heartbeat(BrokerHeartbeatRequest { want_fence: true, ..starting });
+        unfence(&mut cluster, 2);
+        cluster.controller.tick(cluster.now).unwrap();
+    }
+    unfence(&mut cluster, 1);
+    assert_eq!(cluster.partition("t").leader, 1);
 }
 
 #[test]
