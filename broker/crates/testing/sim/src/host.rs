@@ -62,6 +62,8 @@ pub struct Host {
     pub disk_delay_ms: Arc<AtomicU64>,
     /// Batches in which bits have flipped on its disk.
     pub flipped: BTreeSet<FlippedBatch>,
+    /// Whether a fault has removed or changed single files.
+    pub has_damaged_files: bool,
     /// How often the host's metadata log was replaced by an empty one.
     pub metadata_losses: u32,
     /// Whether the next process bootstraps the cluster in the format of 0.3.0.
@@ -115,6 +117,7 @@ impl Host {
             disk_delay_ms: Arc::default(),
             flipped: BTreeSet::new(),
             world: world.clone(),
+            has_damaged_files: false,
             metadata_losses: 0,
             has_old_format: false,
             config: config(&layout, &settings)?,

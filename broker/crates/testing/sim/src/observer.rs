@@ -88,6 +88,7 @@ impl Observer {
             findings.extend(self.on_event(event, history));
         }
         findings.extend(cluster.hosts.iter().filter_map(|host| self.strays.observe(host)));
+        findings.extend(cluster.hosts.iter().filter_map(syncs::find_lost_tail));
         let nodes = running(cluster);
         let before = Arc::clone(&self.newest);
         for (id, node) in &nodes {

@@ -107,6 +107,12 @@ impl From<DiskError> for OpenError {
 }
 
 impl Partitions {
+    /// The replicas whose log ended below its durable end when this process recovered it.
+    #[must_use]
+    pub fn lost_tails(&self) -> Vec<PartitionKey> {
+        self.unopened.lost_tails()
+    }
+
     /// Opens logs, as many at a time as there are disk threads.
     pub(super) async fn open_all(self: &Arc<Self>, opening: Vec<Opening>) {
         if opening.is_empty() {

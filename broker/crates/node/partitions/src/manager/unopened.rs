@@ -68,6 +68,12 @@ impl Unopened {
         self.losses.lock().unpoisoned().get(key).copied()
     }
 
+    pub(super) fn lost_tails(&self) -> Vec<PartitionKey> {
+        let losses = self.losses.lock().unpoisoned();
+        let tails = losses.iter().filter(|(_, loss)| matches!(loss, Loss::Tail { .. }));
+        tails.map(|(key, _)| *key).collect()
+    }
+
     /// Clears the failure before a retry.
     pub(super) fn retry(&self, key: &PartitionKey) {
         lock(&self.failed).remove(key);

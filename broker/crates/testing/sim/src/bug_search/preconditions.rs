@@ -100,6 +100,8 @@ const PRECONDITIONS: &[Precondition] = &[
     ),
     (|it| it.faults.slow_disk, &[Bug::FetchBeforeSync]),
     (|it| it.faults.kill || it.faults.power || it.faults.blackout, &[Bug::ReplayTruncated]),
+    // A leader that restarts has a new journal by the time that it truncates.
+    (|it| it.faults.partition || it.faults.pause, &[Bug::ReplayTruncated]),
     // Otherwise the leader has usually synced by the time that its followers have.
     (|it| it.brokers().len() == 1 || it.faults.slow_disk, &[Bug::SkipSyncBeforeAck]),
     (|it| it.faults.moves, &[Bug::CompleteMovesEarly]),

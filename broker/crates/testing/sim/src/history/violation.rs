@@ -94,6 +94,8 @@ pub enum ViolationKind {
     TopicIdReused,
     /// A broker marked the log of an assigned replica as stray.
     SetAside,
+    /// A replica lost synced records in a crash, although no fault damaged its files.
+    LostTail,
     /// A voter of the metadata quorum gave its vote to two candidates of one epoch.
     VotedTwice,
     /// Two nodes led the metadata quorum in one epoch.

@@ -133,6 +133,7 @@ impl Maintenance {
                 let layout = host.layout().clone();
                 let paths = host.edit_files(|disk| file_fault.inject(disk, &layout, &self.random));
                 host.event(&format!("has lost or corrupt files: {paths:?}"));
+                host.has_damaged_files |= !paths.is_empty();
                 if !paths.is_empty() && FileFault::METADATA_FAULTS.contains(&file_fault) {
                     self.corrupt_metadata.insert(host.id);
                 }

@@ -1,5 +1,5 @@
-//! The leader of a durable topic raises its high watermark only over records that its ISR
-//! has synced. Clients notice a violation only after a power loss before the sync.
+//! The leader of a durable topic raises its high watermark only over records that its ISR has
+//! synced, and a crash loses none of them. Clients notice a violation only after further faults.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +7,7 @@ use barnabas_partitions::PartitionKey;
 
 use super::Finding;
 use crate::history::ViolationKind;
+use crate::host::Host;
 
 #[derive(Debug, Default)]
 pub(super) struct SyncChecker {
@@ -48,4 +49,11 @@ mod tests {
         let kind = syncs.leads(partition, 1, 9, 8).map(|(kind, _)| kind);
         assert_eq!(kind, Some(ViolationKind::CommittedUnsynced));
     }
+}
+
+/// A broker replicates a lost tail again, so clients notice it only if no other replica is left.
+pub(super) fn find_lost_tail(host: &Host) -> Option<Finding> {
+    let node = host.node().filter(|_| !host.has_damaged_files && host.flipped.is_empty())?;
+    let key = node.replicas.partitions.lost_tails().pop()?;
+    Some((ViolationKind::LostTail, format!("{} lost synced records of {key}", host.id)))
 }
