@@ -432,7 +432,7 @@ fn registration(
     let first = epochs.next().flatten();
     let agreed = first.filter(|first| complete && epochs.all(|epoch| epoch == Some(*first)));
     let is_durable_by_default = LiveConfig::new(config.file()).topic(None).durable_acks;
-    let has_recovered = complete && dirs.iter().all(|dir| dir.is_complete());
+    let has_recovered = complete && dirs.iter().all(|dir| dir.has_recovered_crash());
     Registration {
         broker_id: config.node_id,
         cluster_id: node.cluster.identity.cluster_id.to_string(),

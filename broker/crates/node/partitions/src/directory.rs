@@ -28,6 +28,8 @@ use crate::space::{FreeSpace, Space, SpaceChange, WritePurpose, fits_in_reserve,
 use crate::syncs::Syncs;
 use crate::{PartitionError, PartitionKey};
 
+const VOLUME_SYNC_MIN_LOGS: usize = 32;
+
 /// Logs that are synced in place at the same time.
 const SYNC_THREADS: usize = 8;
 
@@ -156,10 +158,19 @@ impl LogDir {
         self.clean_shutdown.as_ref()
     }
 
+    /// Whether one sync of the volume is possible, and faster than syncing that many `logs`.
+    pub(crate) fn prefers_volume_sync(&self, logs: usize) -> bool {
+        logs >= VOLUME_SYNC_MIN_LOGS && self.disk.volume(&self.path).syncs()
+    }
+
+    pub(crate) fn sync_volume(&self) -> Result<(), DiskError> {
+        self.disk.volume(&self.path).sync(&self.path)
+    }
+
     /// Whether the directory has recovered everything that the broker acknowledged for durable
     /// topics before it crashed.
     #[must_use]
-    pub fn is_complete(&self) -> bool {
+    pub fn has_recovered_crash(&self) -> bool {
         // A clean shutdown needs no recovery, unless the volume is a copy from an earlier epoch.
         let stopped_in = self.clean_shutdown().and_then(|marker| marker.broker_epoch);
         self.old_journals.is_complete && stopped_in.is_none_or(|epoch| epoch < 0)

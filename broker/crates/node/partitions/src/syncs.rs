@@ -10,8 +10,6 @@ use tokio::time::Instant;
 
 use crate::PartitionKey;
 
-/// Number of logs from which one volume-wide sync is faster than syncing each.
-pub(super) const VOLUME_SYNC_MIN_LOGS: usize = 32;
 /// A topic that opted out of durable acknowledgements is synced this long after an append.
 const RELAXED_DELAY: Duration = Duration::from_secs(1);
 /// Producers wait while a log directory has more unsynced bytes.

@@ -1,6 +1,6 @@
 //! A topic's effective configs, typed, for the data path.
 
-use crate::image::{ResourceConfigs, SCHEMAS_TOPIC, is_internal};
+use crate::image::{ResourceConfigs, is_always_durable};
 
 use super::registry::definition;
 use super::scope::Scope;
@@ -189,10 +189,7 @@ impl TopicConfig {
     /// Whether the records of `topic` are on disk before they are committed.
     #[must_use]
     pub fn is_durable(&self, topic: &str) -> bool {
-        self.durable_acks
-            || self.flush_messages == 1
-            || is_internal(topic)
-            || topic == SCHEMAS_TOPIC
+        self.durable_acks || self.flush_messages == 1 || is_always_durable(topic)
     }
 
     /// Whether closed segments are uploaded, and local retention applies.

@@ -47,7 +47,7 @@ pub use scram::ScramImage;
 pub use sign_outs::{SignOut, SignOutsImage};
 pub use tenants::TenantsImage;
 pub use tokens::TokensImage;
-pub use topics::{SCHEMAS_TOPIC, TopicImage, TopicsImage, is_internal};
+pub use topics::{SCHEMAS_TOPIC, TopicImage, TopicsImage, is_always_durable, is_internal};
 pub use user_owners::UserOwnersImage;
 
 /// The metadata of the whole cluster at one offset.

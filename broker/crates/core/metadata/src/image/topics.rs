@@ -200,6 +200,12 @@ pub fn is_internal(topic: &str) -> bool {
     INTERNAL.contains(&topic)
 }
 
+/// Whether `topic` ignores the opt-out from durable acknowledgements.
+#[must_use]
+pub fn is_always_durable(topic: &str) -> bool {
+    is_internal(topic) || topic == SCHEMAS_TOPIC
+}
+
 impl TopicImage {
     /// A partition by its number.
     #[must_use]

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use barnabas_storage::LogError;
 
-use crate::syncs::VOLUME_SYNC_MIN_LOGS;
 use crate::{LogDir, Partitions, Replica};
 
 /// Makes idle logs durable.
@@ -41,11 +40,6 @@ pub(crate) fn finish_writes(logs: &[Arc<Replica>]) -> Result<(), LogError> {
 
 /// Syncs many finished logs with one volume-wide sync if possible, making their own flushes cheap.
 pub(crate) fn sync_volume(dir: &LogDir, logs: &[Arc<Replica>]) -> Result<(), LogError> {
-    let volume = dir.disk.volume(&dir.path);
-    let mut unsynced = logs.iter().filter(|replica| replica.log.is_unsynced());
-    if volume.syncs() && unsynced.nth(VOLUME_SYNC_MIN_LOGS - 1).is_some() {
-        Ok(volume.sync(&dir.path)?)
-    } else {
-        Ok(())
-    }
+    let unsynced = logs.iter().filter(|replica| replica.log.is_unsynced());
+    if dir.prefers_volume_sync(unsynced.count()) { Ok(dir.sync_volume()?) } else { Ok(()) }
 }

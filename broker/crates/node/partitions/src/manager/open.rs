@@ -215,13 +215,14 @@ impl Partitions {
         match error {
             OpenError::Incomplete(loss) => {
                 if self.unopened.record_unknown(key) {
-                    tracing::error!(
-                        partition = %key,
-                        %loss,
-                        "the replica has lost records and stays offline until another replica \
-                         leads; if none can, stop the broker and restore the files, or enable \
-                         unclean leader election"
-                    );
+                    let next = if opening.image.replicas.len() == 1 {
+                        "it is the only one, and resumes with the records that are left"
+                    } else {
+                        "it stays offline until another replica leads; if none can, stop the \
+                         broker and restore the files, or enable unclean leader election"
+                    };
+                    let partition = opening.partition();
+                    tracing::error!(%partition, %loss, "the replica has lost records; {next}");
                 }
                 if matches!(loss, Loss::End { .. } | Loss::Tail { .. }) {
                     self.unopened.record_loss(key, *loss);
@@ -412,6 +413,7 @@ impl Partitions {
         };
         let is_offline =
             opening.is_unavailable || opening.directory.is_some_and(|id| !self.is_own_dir(id));
+        let loss_action = self.loss_action(opening);
         OpenJob {
             key: opening.key,
             partition,
@@ -421,8 +423,8 @@ impl Partitions {
             settings: Arc::clone(&opening.settings),
             now_ms: self.clock.wall_ms(),
             is_reported: opening.directory == Some(Uuid::LOST_DIR),
-            loss_action: self.loss_action(opening),
-            tail_action: match self.loss_action(opening) {
+            loss_action,
+            tail_action: match loss_action {
                 LossAction::Wait if self.has_started() => tail_action(&opening.image, self.node_id),
                 action => action,
             },
@@ -567,7 +569,7 @@ fn recover(
 
 /// Fails unless the job may open an incomplete log.
 fn check_loss_allowed(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
-    let partition = &job.key;
+    let partition = &job.partition;
     match job.action_for(loss) {
         LossAction::Wait => return Err(loss),
         LossAction::Replicate => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::image::{ConfigResource, PartitionImage, SCHEMAS_TOPIC, is_internal};
+use barnabas_metadata::image::{ConfigResource, PartitionImage, is_always_durable};
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::restore::suspends_retention;
 use barnabas_metadata::{FormatVersion, Image, LiveConfig, NodeSoftware};
@@ -62,9 +62,7 @@ impl<'a> Resolver<'a> {
 
     /// Whether the topic's settings may differ from the defaults.
     pub(super) fn has_overrides(&self, topic: &str) -> bool {
-        is_internal(topic)
-            || topic == SCHEMAS_TOPIC
-            || self.image.configs.get(&ConfigResource::topic(topic)).is_some()
+        is_always_durable(topic) || self.image.configs.get(&ConfigResource::topic(topic)).is_some()
     }
 
     pub(super) fn resolve(&self, topic: &str, link: Option<LinkSettings>) -> Settings {

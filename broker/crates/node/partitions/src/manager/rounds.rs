@@ -21,7 +21,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep_until;
 
 use self::files::{Files, Prepared};
-use crate::syncs::{Syncs, UnsyncedBytes, VOLUME_SYNC_MIN_LOGS};
+use crate::syncs::{Syncs, UnsyncedBytes};
 use crate::{LogDir, PartitionKey, Partitions, Replica};
 
 /// The pause after a job has failed for lack of space or another resource.
@@ -231,8 +231,7 @@ impl Rounds {
         partitions: &Arc<Partitions>,
         dir: &Arc<LogDir>,
     ) {
-        let is_shared = small.len() >= VOLUME_SYNC_MIN_LOGS && dir.disk.volume(&dir.path).syncs();
-        let shared = is_shared.then(|| std::mem::take(&mut small));
+        let shared = dir.prefers_volume_sync(small.len()).then(|| std::mem::take(&mut small));
         for logs in shared.into_iter().chain(small.into_iter().chain(large).map(|log| vec![log])) {
             let keys: Vec<_> = logs.iter().map(|log| log.replica.key).collect();
             self.syncing.extend(&keys);
@@ -301,7 +300,7 @@ where
 /// Returns whether all logs were synced.
 fn sync_logs(logs: Vec<DirectSync>, partitions: &Partitions, dir: &LogDir) -> bool {
     if logs.len() > 1
-        && let Err(error) = dir.disk.volume(&dir.path).sync(&dir.path)
+        && let Err(error) = dir.sync_volume()
     {
         dir.handle_disk_error(&error);
         return false;

@@ -12,7 +12,6 @@ use barnabas_storage::{LogError, Severity};
 use tokio::time::Instant;
 
 use crate::space::FreeSpace;
-use crate::syncs::VOLUME_SYNC_MIN_LOGS;
 use crate::{LogDir, PartitionKey, Partitions};
 
 const FIRST_BYTES: u64 = 1 << 20;
@@ -143,9 +142,8 @@ impl Checkpoint {
         let replicas: Vec<_> = replicas.filter(|replica| replica.is_in(dir)).collect();
         let is_covered = |key| self.tracked[key] && !is_seeded(Bug::ReuseJournalEarly);
         let covered: Vec<_> = replicas.iter().filter(|it| is_covered(&it.key)).collect();
-        let volume = dir.disk.volume(&dir.path);
-        if covered.len() >= VOLUME_SYNC_MIN_LOGS && volume.syncs() {
-            volume.sync(&dir.path)?;
+        if dir.prefers_volume_sync(covered.len()) {
+            dir.sync_volume()?;
         } else {
             covered.iter().try_for_each(|replica| match replica.log.sync_records() {
                 Err(_) if replica.log.is_deleted() => Ok(()),

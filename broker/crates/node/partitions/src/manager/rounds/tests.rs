@@ -60,7 +60,7 @@ async fn committed_records_and_deletions_survive_power_loss() {
         let mut expected = (0, 0);
         for _ in 0..3 {
             let (partitions, replica) = lead(&disk, &[]).await;
-            assert!(partitions.dirs()[0].is_complete());
+            assert!(partitions.dirs()[0].has_recovered_crash());
             assert_eq!((replica.log.start_offset(), replica.high_watermark()), expected);
             for number in 0..40 {
                 commit(&partitions, &replica, if number % 16 == 15 { 200_000 } else { 100 }).await;

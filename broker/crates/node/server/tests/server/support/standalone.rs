@@ -107,6 +107,6 @@ pub(crate) fn registration(dirs: &[Arc<LogDir>]) -> Registration {
         log_dirs: dirs.iter().map(|dir| dir.id).collect(),
         previous_broker_epoch: dirs.first().and_then(epoch).unwrap_or(-1),
         is_durable_by_default: true,
-        has_durable_logs: dirs.iter().all(|dir| dir.is_complete()),
+        has_durable_logs: dirs.iter().all(|dir| dir.has_recovered_crash()),
     }
 }
