@@ -9,3 +9,4 @@ pub(super) mod lookup;
 pub(super) mod new_leader;
 pub(super) mod offset_for_leader_epoch;
 pub(super) mod produce;
+mod wait_limit;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
+use barnabas_partitions::Replica;
 use barnabas_replication::NodeId;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::delete_records::{
@@ -15,6 +16,7 @@ use futures::future::join_all;
 use tokio::time::{Instant, timeout_at};
 
 use super::lookup;
+use super::wait_limit::wait_limit_ms;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::chunks::chunks;
@@ -31,8 +33,10 @@ pub(crate) async fn handle(
     request: DeleteRecordsRequest,
 ) -> DeleteRecordsResponse {
     let image = cluster.image.load_full();
-    let limit = Duration::from_millis(request.timeout_ms.max(0).unsigned_abs().into());
-    let deadline = Instant::now() + limit;
+    let (received, timeout_ms) = (Instant::now(), request.timeout_ms);
+    let deadline = |leader: &Replica| {
+        received + Duration::from_millis(wait_limit_ms(timeout_ms, leader).into())
+    };
     let mut topics = Vec::with_capacity(request.topics.len());
     // Authorized deletions, each with its index in the response.
     let mut allowed = Vec::new();
@@ -83,7 +87,7 @@ async fn delete(
     image: &Image,
     topic: &str,
     requested: &DeleteRecordsPartition,
-    deadline: Instant,
+    deadline: impl Fn(&Replica) -> Instant,
 ) -> Result<i64, ErrorCode> {
     let replica =
         lookup::replica_without_authorization(replicas, image, topic, requested.partition_index)?;
@@ -111,7 +115,7 @@ async fn delete(
     };
     let low_watermark_reached =
         replicas.partitions.wait_for_low_watermark(&replica, start, is_awaited);
-    match timeout_at(deadline, low_watermark_reached).await {
+    match timeout_at(deadline(&replica), low_watermark_reached).await {
         Ok(low) => low.map_err(|error| error.code()),
         Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
     }

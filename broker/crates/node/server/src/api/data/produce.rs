@@ -31,6 +31,7 @@ use self::deferred::{Deferred, Position, Transaction};
 use self::schemas::{RegistryState, SchemaCheck};
 use self::validation::{BatchValidation, INLINE_COST_MAX, Verdict};
 use super::new_leader;
+use super::wait_limit::wait_limit_ms;
 use crate::access::{Operation, Resource};
 use crate::api::{Reply, RequestContext};
 use crate::node::Node;
@@ -533,7 +534,8 @@ async fn wait_for_replicas(
         })
         .collect();
     let replicas: Vec<_> = waiting.into_iter().map(|pending| pending.replica).collect();
-    let deadline_ms = node.clock.monotonic_ms() + i64::from(timeout_ms.max(0));
+    let limit_ms = replicas.iter().map(|leader| wait_limit_ms(timeout_ms, leader)).max();
+    let deadline_ms = node.clock.monotonic_ms() + i64::from(limit_ms.unwrap_or(0));
     let since = Instant::now();
     let outcomes = node.replicas.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
     node.monitoring.metrics.requests.produce_waits.observe_since(since);

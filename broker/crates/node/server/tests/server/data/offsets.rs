@@ -99,6 +99,21 @@ async fn delete_records_advances_log_start_offset() {
 }
 
 #[tokio::test]
+async fn timeout_of_zero_does_not_cut_off_sync_of_sole_replica() {
+    let (_server, mut client, start) = filled(&[]).await;
+    for offset in 1..=20 {
+        let mut write = produce(0, batch(BatchOptions::default(), start, &[b"more"]));
+        (write.acks, write.timeout_ms) = (-1, 0);
+        let response = client.call(9, &write).await;
+        assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
+        let delete =
+            DeleteRecordsRequest { timeout_ms: 0, ..requests::delete_records(TOPIC, offset) };
+        let response = client.call(2, &delete).await;
+        assert_eq!(response.topics[0].partitions[0].low_watermark, offset);
+    }
+}
+
+#[tokio::test]
 async fn large_delete_records_response_keeps_request_order() {
     let (_server, mut client, _) = filled(&[]).await;
     let partition = |partition_index| DeleteRecordsPartition { partition_index, offset: 7 };
