@@ -9,6 +9,7 @@ use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
 use super::*;
+use crate::Marker;
 use crate::disk::{Capacity, DiskError, DiskFile, Entry, Lock, Metadata, OpenMode, ReadMode};
 
 /// A disk without a page cache that calls a hook before each read and sync.
@@ -119,10 +120,17 @@ impl DiskFile for StalledFile {
 
 /// A multi-segment log on a [`StalledDisk`].
 fn gated(gate: impl Fn(&'static str, &str) + Send + Sync + 'static) -> Arc<Log> {
+    gated_with(None, gate)
+}
+
+fn gated_with(
+    marker: Option<Marker>,
+    gate: impl Fn(&'static str, &str) + Send + Sync + 'static,
+) -> Arc<Log> {
     let gate = Gate(Arc::new(gate));
     let disk: Arc<dyn Disk> = Arc::new(StalledDisk { disk: SimDisk::new(1), gate });
     let config = LogConfig { segment_bytes: 500, ..LogConfig::default() };
-    let options = OpenOptions { config, ..options("/data/topic-0") };
+    let options = OpenOptions { config, marker, ..options("/data/topic-0") };
     let log = Arc::new(Log::open(&disk, options).unwrap());
     log.assign_epoch(0, 0);
     for time in 0..10 {
@@ -301,6 +309,27 @@ fn deletion_during_sync_is_not_a_disk_error() {
         }
     }
     panic!("too many syncs in one flush");
+}
+
+/// Otherwise the list could land in the directory of a new topic with the same name.
+#[test]
+fn directory_keeps_its_name_while_list_is_written() {
+    let (renamed, is_renamed) = channel();
+    let is_renamed = Arc::new(Mutex::new(is_renamed));
+    let armed: Arc<Mutex<Option<Arc<Log>>>> = Arc::default();
+    let (gate, early) = (Arc::clone(&armed), Arc::clone(&is_renamed));
+    let log = gated_with(Some(Marker::from_random(7)), move |operation, _| {
+        let Some(log) = gate.lock().unwrap().take_if(|_| operation == "sync") else { return };
+        let renamed = renamed.clone();
+        std::thread::spawn(move || renamed.send(log.mark_deleted(Path::new("/data/a-delete"))));
+        assert!(early.lock().unwrap().recv_timeout(Duration::from_millis(100)).is_err());
+    });
+    log.set_high_watermark(30);
+    log.increment_start_offset(4).unwrap();
+    *armed.lock().unwrap() = Some(Arc::clone(&log));
+    log.store_list().unwrap();
+    is_renamed.lock().unwrap().recv_timeout(Duration::from_secs(60)).unwrap().unwrap();
+    assert_eq!(log.durable_start(), 4);
 }
 
 #[test]
