@@ -48,8 +48,9 @@ const INIT_PRODUCER_ID_VERSION: i16 = 4;
 /// The last version that clients use.
 const ADD_PARTITIONS_VERSION: i16 = 3;
 
-/// `ConfigResource.Type` of a topic, a client metrics subscription and a group.
+/// `ConfigResource.Type` of a topic, a broker, a client metrics subscription and a group.
 const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
 const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 /// `CoordinatorType` of groups and of transactional ids.
@@ -186,10 +187,24 @@ impl Connection {
     ///
     /// Fails if the broker returns an error.
     pub fn topic_config(&mut self, topic: &str, name: &str) -> Result<Option<String>> {
+        self.config((TOPIC, topic), name)
+    }
+
+    /// The value of a config that all brokers share, if it was set at run time.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker returns an error.
+    pub fn cluster_config(&mut self, name: &str) -> Result<Option<String>> {
+        self.config((BROKER, ""), name)
+    }
+
+    fn config(&mut self, resource: (i8, &str), name: &str) -> Result<Option<String>> {
+        let (resource_type, resource_name) = resource;
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: TOPIC,
-                resource_name: topic.to_owned(),
+                resource_type,
+                resource_name: resource_name.to_owned(),
                 configuration_keys: Some(vec![name.to_owned()]),
             }],
             ..DescribeConfigsRequest::default()
@@ -197,7 +212,7 @@ impl Connection {
         let response = self.request(&request, DESCRIBE_CONFIGS_VERSION)?;
         let result = response.results.into_iter().next().context("no config in the response")?;
         let code = result.error_code;
-        ensure!(code == ErrorCode::NONE, "describing the configs of {topic}: {code:?}");
+        ensure!(code == ErrorCode::NONE, "describing the configs of {resource_name}: {code:?}");
         let found = result.configs.into_iter().find(|config| config.name == name);
         Ok(found.and_then(|config| config.value))
     }

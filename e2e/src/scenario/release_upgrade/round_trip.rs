@@ -3,14 +3,17 @@
 use barnabas_testkit::deployment::OPERATOR_NAMESPACE;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::release::LOCAL_REGISTRY;
+use serde_json::json;
 
 use super::{
     CLUSTER, ROLLOUT_TIMEOUT, accepts_manifests_of, create_user_and_produce, enable_security,
     install_earlier, install_next, verify_record,
 };
 use crate::scenario::brokers::{Brokers, TOPIC};
-use crate::scenario::context::Fixture;
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 use crate::scenario::steady_load::SteadyLoad;
+
+const DURABLE_ACKS: &str = "barnabas.log.durable.acks";
 
 /// Default Java and librdkafka producers, which run through changes of the brokers' image.
 pub(super) struct Rollouts<'a> {
@@ -30,7 +33,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>, version: &str, commit: &st
     rollouts.upgrade()?;
     rollouts.roll_back(&format!("{LOCAL_REGISTRY}/broker:{version}"))?;
     verify_record(&user)?;
-    rollouts.upgrade()?;
+    rollouts.upgrade_and_opt_out()?;
     rollouts.verify()?;
     verify_record(&user)?;
     accepts_manifests_of(fixture, &release)
@@ -44,6 +47,18 @@ impl<'a> Rollouts<'a> {
 
     pub(super) fn upgrade(&mut self) -> Result<()> {
         self.await_image(&install_next(self.fixture)?)
+    }
+
+    /// The operator sets the default only once no broker is left that would not start with it.
+    fn upgrade_and_opt_out(&mut self) -> Result<()> {
+        let (fixture, brokers) = (self.fixture, Brokers::new(self.fixture, CLUSTER));
+        let image = install_next(fixture)?;
+        fixture.patch_spec(CLUSTER, &json!({"config": {DURABLE_ACKS: "false"}}))?;
+        self.await_image(&image)?;
+        fixture.kubernetes.until("the brokers have opted out", READY_TIMEOUT, || {
+            Ok(brokers.query(|it| it.cluster_config(DURABLE_ACKS))?.as_deref() == Some("false"))
+        })?;
+        Ok(())
     }
 
     /// Returns to the previous revision of the chart, whose brokers run `image`.
