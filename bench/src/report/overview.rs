@@ -98,14 +98,10 @@ const COMPARED: [Entry; 13] = [
 ];
 
 /// An entry is shown if its published result includes [`Side::Synced`].
-const DURABILITY: [Entry; 16] = [
-    PRODUCTION.entry(CPU, "CPU time per GB produced"),
+const DURABILITY: [Entry; 12] = [
     PRODUCTION.entry("produce p50", "Produce latency, median"),
-    PRODUCTION.entry("produce p99", "Produce latency, p99"),
     PRODUCTION.entry("achieved rate", "Achieved rate"),
-    SMALL.entry(CPU, "CPU time per GB produced"),
     SMALL.entry("produce p50", "Produce latency, median"),
-    SMALL.entry("produce p99", "Produce latency, p99"),
     SMALL.entry("achieved rate", "Achieved rate"),
     LIMITED.entry("peak", "Peak throughput"),
     SPREAD.entry("flushes of a leader", "Device flushes of the leader"),
