@@ -3,7 +3,7 @@
 # broker/Dockerfile and operator/Dockerfile package binaries that were built elsewhere.
 
 # A Debian-based image with the Rust version of rust-toolchain.toml.
-ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-bookworm
+ARG BUILDER_IMAGE=docker.io/library/rust:1.100.1-slim-bookworm
 # The base of the drop-in image. Like apache/kafka, it has bash and the BusyBox applets.
 ARG RUNTIME_IMAGE=docker.io/library/bash:5.2
 

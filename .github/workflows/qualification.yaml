@@ -41,7 +41,7 @@ jobs:
     timeout-minutes: 180
     # The tests need root and Debian 12 packages, and start containers of their own.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # With cgroup v2, the container's own cgroup has processes and cannot delegate controllers.
       options: --privileged --init --cgroupns=host
       volumes:

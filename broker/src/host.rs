@@ -14,7 +14,7 @@ const CANONICAL_NAME: i32 = 2;
 pub(crate) fn local_hostname() -> String {
     static NAME: LazyLock<String> = LazyLock::new(|| {
         let name = std::fs::read_to_string(Path::new("/proc/sys/kernel/hostname"));
-        let name = name.map(|name| name.trim().to_owned()).unwrap_or_default();
+        let name = name.map_or_default(|name| name.trim().to_owned());
         if name.is_empty() {
             return "localhost".to_owned();
         }

@@ -40,7 +40,6 @@ pub use service::Service;
 pub use voters::InitialVoters;
 
 /// Parses the command line and runs the command.
-#[must_use]
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     match execute(cli) {

@@ -369,7 +369,7 @@ fn node(
     if open.is_empty() {
         return Err(StartError::NoLogDir);
     }
-    let cluster_id = dirs.first().map(|dir| dir.meta.cluster_id.as_str()).unwrap_or_default();
+    let cluster_id = dirs.first().map_or_default(|dir| dir.meta.cluster_id.as_str());
     let tcp = LoggingDialer::wrap(Arc::clone(peers) as _);
     // SASL runs over TLS.
     let dialer = |listener: &str, login| {

@@ -298,7 +298,7 @@ async fn not_found(cluster: &Cluster, filter: &Filter) -> Error {
             "{} {} {}: ACL not found",
             filter.principal.as_deref().unwrap_or_default(),
             name_of(&OPERATIONS, filter.operation.unwrap_or_default()),
-            filter.on.as_ref().map(Pattern::to_string).unwrap_or_default()
+            filter.on.as_ref().map_or_default(Pattern::to_string)
         ),
     })
 }

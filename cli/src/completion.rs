@@ -69,7 +69,7 @@ pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
     } else {
         // A variadic last positional argument consumes the remaining words.
         let positional = command.get_positionals().nth(positionals);
-        positional.or_else(|| command.get_positionals().last()).map(values).unwrap_or_default()
+        positional.or_else(|| command.get_positionals().last()).map_or_default(values)
     };
     Completions { words: filter_candidates(candidates.words, last), ..candidates }
 }

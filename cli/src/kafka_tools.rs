@@ -95,7 +95,7 @@ fn help_or_error(error: &clap::Error) -> Result<Report> {
     match error.kind() {
         ErrorKind::DisplayHelp => Ok(Report::default().with_text(text)),
         ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => {
-            let name = error.context().next().map(|(_, name)| name.to_string()).unwrap_or_default();
+            let name = error.context().next().map_or_default(|(_, name)| name.to_string());
             Err(Error::Usage(format!("{name} is not supported\n{SUBSET}")))
         }
         _ => Err(Error::Usage(message.to_owned())),

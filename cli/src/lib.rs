@@ -101,7 +101,6 @@ use topic::TopicCommand;
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Parses the process arguments and runs the command.
-#[must_use]
 pub fn main() -> ExitCode {
     let words = command_line(std::env::args_os().collect());
     if kafka_tools::is_invoked(&words) {

@@ -186,7 +186,7 @@ impl Report {
             return self.text.clone().unwrap_or_default();
         }
         match format {
-            Format::Name => self.tables.first().map(|(_, table)| table.names()).unwrap_or_default(),
+            Format::Name => self.tables.first().map_or_default(|(_, table)| table.names()),
             Format::Json => printable_json(&format!("{:#}\n", self.value())),
             Format::Yaml => yaml::text(&self.value()),
             Format::Table if self.text.is_some() => self.text.clone().unwrap_or_default(),

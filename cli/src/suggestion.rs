@@ -11,7 +11,7 @@ pub(crate) fn did_you_mean(name: &str, candidates: &[&str]) -> String {
     let longer = all().filter(|it| name.len() > 3 && it.ends_with(&name)).min_by_key(|it| it.len());
     let best = longer.or_else(|| nearest(&name, all()));
     let found = all().zip(candidates).find(|(it, _)| Some(*it) == best);
-    found.map(|(_, candidate)| format!(" (did you mean {candidate}?)")).unwrap_or_default()
+    found.map_or_default(|(_, candidate)| format!(" (did you mean {candidate}?)"))
 }
 
 fn fold(name: &str) -> String {

@@ -70,7 +70,7 @@ pub fn run_compose_guide(profile: Option<&str>) -> Result<Tally> {
     let mut page = Page::open("docs/start/local.md", DocTest::DropIn)?;
     packages::ensure(&[("kcat", "kcat")])?;
     let laptop = &Laptop::start(Engine::Docker)?;
-    let export = profile.map(|it| format!("export PROFILE={it}; ")).unwrap_or_default();
+    let export = profile.map_or_default(|it| format!("export PROFILE={it}; "));
     let make = |command: &str| laptop.make(&format!("{export}{command}"));
     make(&page.take("make image")?.text)?;
     let mut tally = Tally::ONE;

@@ -94,7 +94,7 @@ impl ManagedResource for KafkaUser {
 
 impl StatusMetrics for KafkaUser {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 
     fn certificates(&self) -> Vec<(&str, &str)> {

@@ -158,7 +158,7 @@ impl Identity {
     /// The certificate's subject alternative names.
     #[must_use]
     pub(crate) fn hosts(&self) -> Vec<String> {
-        read(&self.certificate).map(|fields| fields.names).unwrap_or_default()
+        read(&self.certificate).map_or_default(|fields| fields.names)
     }
 
     fn has_key(&self, public_key: &[u8]) -> bool {

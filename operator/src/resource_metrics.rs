@@ -63,7 +63,7 @@ pub(crate) trait StatusMetrics:
 
 impl StatusMetrics for KafkaCluster {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 
     fn certificates(&self) -> Vec<(&str, &str)> {
@@ -98,25 +98,25 @@ impl StatusMetrics for KafkaCluster {
 
 impl StatusMetrics for KafkaTopic {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 }
 
 impl StatusMetrics for KafkaSchema {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 }
 
 impl StatusMetrics for KafkaClusterLink {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 }
 
 impl StatusMetrics for KafkaTenant {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 }
 

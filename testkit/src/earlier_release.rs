@@ -22,6 +22,7 @@ pub const V0_5_0: &str = "1e801af5016555f05472ee098d66c66af2257bc6";
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
 /// The directory of the release's source tree.
 const SOURCES: &str = "sources";
+const TOOLCHAIN: &str = "rust-toolchain.toml";
 /// Directories of manifests that the release accepted.
 const MANIFESTS: [&str; 2] = ["crds/tests/good", "manifests/samples"];
 
@@ -85,6 +86,8 @@ fn build_commit(commit: &str, dir: &Path) -> Result<()> {
     files.set_preserve_mtime(false);
     files.unpack(&sources)?;
     fs::remove_file(&archive)?;
+    // Only this checkout's compiler is known to be installed.
+    fs::copy(crate::repository().join(TOOLCHAIN), sources.join(TOOLCHAIN))?;
     let built = artifacts::build_source_tree(&sources, &PROGRAMS)?;
     for name in PROGRAMS {
         fs::copy(built.join(name), dir.join(name)).context(name)?;

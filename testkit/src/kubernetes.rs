@@ -178,7 +178,7 @@ impl Kubernetes {
                 return Ok(started_at.elapsed());
             }
             if started_at.elapsed() > limit {
-                let cause = result.err().map(|error| format!(": {error}")).unwrap_or_default();
+                let cause = result.err().map_or_default(|error| format!(": {error}"));
                 fail!("timed out after {} s waiting until {what}{cause}", limit.as_secs());
             }
             // Most polls spawn a process. Sleep as long as the poll took, to leave CPU for the

@@ -211,7 +211,7 @@ fn durability(reports: &[Report]) -> Result<String> {
         let [theirs, ours] = [&rate.synced, &rate.candidate].map(|it| format_number(median(it)));
         format!("sustains only {theirs} of the {ours} requests/s")
     } else {
-        let caveat = report.synced_note(cpu).map(|it| format!(" ({it})")).unwrap_or_default();
+        let caveat = report.synced_note(cpu).map_or_default(|it| format!(" ({it})"));
         let p99 = amount(&latency.synced, unit(latency));
         format!("needs {:.1} times Barnabas's CPU time, with a p99 of {p99}{caveat}", ratio.recip())
     };

@@ -103,7 +103,7 @@ fn piece(letter: char) -> Option<Piece> {
 }
 
 fn unknown(letter: Option<char>) -> String {
-    let letter = letter.map(String::from).unwrap_or_default();
+    let letter = letter.map_or_default(String::from);
     format!("unknown placeholder %{letter}: expected one of %t %p %o %T %k %K %s %S %h %%")
 }
 

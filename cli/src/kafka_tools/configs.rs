@@ -56,7 +56,7 @@ impl Configs {
             None => "topic",
         };
         let name = self.entity_name.or(self.topic).or(self.user);
-        let added = self.add_config.as_deref().map(split_configs).unwrap_or_default();
+        let added = self.add_config.as_deref().map_or_default(split_configs);
         let deleted: Vec<_> = self.delete_config.iter().map(|it| it.trim().to_owned()).collect();
         if matches!(kind, "user" | "client-id" | "ip") {
             let entity = Entity { kind, name: name.as_deref() };

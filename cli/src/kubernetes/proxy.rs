@@ -37,7 +37,7 @@ pub(super) fn is_bypassed(server: &Uri, no_proxy: &str) -> bool {
             hosts.extend([entry, host]);
         }
     }
-    let matcher = Matcher::builder().all("http://proxy.invalid").no(hosts.join(",")).build();
+    let matcher = Matcher::builder().all("http://proxy.invalid").no(hosts.join(",")).build_lossy();
     matcher.intercept(server).is_none()
 }
 
@@ -45,7 +45,7 @@ pub(super) fn is_bypassed(server: &Uri, no_proxy: &str) -> bool {
 pub(super) fn client(config: &Config, proxy: &Uri) -> kube::Result<Client> {
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
-    match Matcher::builder().all(proxy.to_string()).build().intercept(&config.cluster_url) {
+    match Matcher::builder().all(proxy.to_string()).build_lossy().intercept(&config.cluster_url) {
         Some(proxy) if proxy.uri().scheme_str() == Some("http") => {
             let mut tunnel = Tunnel::new(proxy.uri().clone(), tcp);
             if let Some(credentials) = proxy.basic_auth() {

@@ -99,7 +99,7 @@ impl Object {
 
     /// Removes and returns a field, which marks it as converted.
     pub(super) fn take(&mut self, path: &str) -> Value {
-        self.fields.pointer_mut(path).map(Value::take).unwrap_or_default()
+        self.fields.pointer_mut(path).map_or_default(Value::take)
     }
 
     /// Returns a field without marking it as converted.

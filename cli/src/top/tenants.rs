@@ -124,7 +124,7 @@ fn push_namespaces(table: &mut Table, tenant: &DynamicObject, live: &[TenantUsag
     for namespace in items(&tenant.data["status"]["namespaces"]) {
         let name = namespace["name"].as_str().unwrap_or_default();
         let measured = live.iter().find(|it| it.name.strip_prefix(MANAGED_PREFIX) == Some(name));
-        let mut usages = measured.map(Usage::of).unwrap_or_default();
+        let mut usages = measured.map_or_default(Usage::of);
         for resource in RESOURCES {
             if usages.iter().all(|it| it.resource != resource) {
                 let limit = effective[resource].as_u64().or_else(|| limits[resource].as_u64());

@@ -166,7 +166,7 @@ fn sections(path: &str, object: &Value, described: &mut Described) -> Vec<(Strin
             format!("`{name}`"),
             type_name(field, label.as_deref()),
             if is_required { "yes" } else { "no" }.to_owned(),
-            field.get("default").map(literal).unwrap_or_default(),
+            field.get("default").map_or_default(literal),
             text,
         ]);
     }

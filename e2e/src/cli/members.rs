@@ -23,7 +23,7 @@ pub(super) fn rejects_reset(cli: &Cli<'_>) -> Result<()> {
         Ok((found["groups"][0]["members"] != 1).then(|| found.to_string()))
     })?;
     let moved = cli.run("group reset followers --topic followed --to start");
-    let rejection = moved.err().map(|error| error.to_string()).unwrap_or_default();
+    let rejection = moved.err().map_or_default(|error| error.to_string());
     let has_reason = rejection.contains("followers has a member: stop it first");
     ensure!(has_reason, "expected the reset to fail because the group has a member: {rejection}");
     Ok(())

@@ -111,7 +111,7 @@ mod tests {
     fn error(events: &str, numbers: &[u8], duplicates: Duplicates) -> String {
         let log = [numbers.iter().map(|number| format!("{number} x")).collect()];
         let outcome = verify(&events.replace(", ", "\n"), &log, duplicates);
-        outcome.err().map(|error| error.to_string()).unwrap_or_default()
+        outcome.err().map_or_default(|error| error.to_string())
     }
 
     #[test]

@@ -55,7 +55,7 @@ fn check_lease(fixture: &Fixture<'_>) -> Result<()> {
         ("lease.durationSeconds=12", "must be less than"),
         ("lease.renewIntervalSeconds=7", "must be at most half"),
     ] {
-        let error = variables(values).err().map(|error| error.to_string()).unwrap_or_default();
+        let error = variables(values).err().map_or_default(|error| error.to_string());
         ensure!(error.contains(cause), "{values} was not rejected as expected: {error}");
     }
     Ok(())

@@ -96,7 +96,7 @@ async fn check(client: &Client, spec: &Spec, observed: &Observed) -> kube::Resul
 async fn secret_versions(client: &Client, spec: &Spec) -> kube::Result<Result<String, String>> {
     let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     let mut versions = Vec::new();
-    for mounted in spec.bucket.as_deref().map(user_secrets).unwrap_or_default() {
+    for mounted in spec.bucket.as_deref().map_or_default(user_secrets) {
         let name = &mounted.name;
         let Some(secret) = api.get_opt(name).await? else {
             return Ok(Err(format!("Secret {name} does not exist: create it")));

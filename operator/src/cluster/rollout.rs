@@ -61,7 +61,7 @@ impl Rollout {
         remembered.gate = self.directive().gate;
         remembered.exposed = self.record.iter().flat_map(Record::exposed).collect();
         remembered.rollout_outcome =
-            self.record.as_ref().map(|it| it.outcome(&self.request)).unwrap_or_default();
+            self.record.as_ref().map_or_default(|it| it.outcome(&self.request));
     }
 
     /// Probes the brokers if that is due, and persists the next state. Breaks if the reconciliation
@@ -147,7 +147,7 @@ impl Rollout {
     }
 
     fn directive(&self) -> Directive {
-        self.record.as_ref().map(|record| record.directive(&self.request)).unwrap_or_default()
+        self.record.as_ref().map_or_default(|record| record.directive(&self.request))
     }
 
     /// Returns false if the stored record has changed since it was read.

@@ -81,7 +81,7 @@ impl ObjectStore {
 
     /// Deletes an object with `--cascade=orphan`, and returns the UIDs of its dependents.
     pub(crate) fn orphan(&mut self, kind: &str, name: &str) -> Vec<String> {
-        let owner = self.get(kind, name).map(|it| uid(it).to_owned()).unwrap_or_default();
+        let owner = self.get(kind, name).map_or_default(|it| uid(it).to_owned());
         self.remove(kind, name);
         let mut dependents = self.objects.clone();
         dependents.retain(|_, it| owners(it).any(|it| it == owner));

@@ -81,7 +81,7 @@ pub(crate) struct LagClient(Client);
 impl LagClient {
     /// A client for a KafkaCluster, with the operator's certificate.
     pub(crate) fn for_cluster(bootstrap: &str, transport: Transport) -> Self {
-        let service = split_address(bootstrap).map(|(host, _)| host).unwrap_or_default();
+        let service = split_address(bootstrap).map_or_default(|(host, _)| host);
         let dialer = Arc::new(ServiceDialer { service, inner: ClusterDialer::new(transport) });
         let config = ClientConfig { mode: ConnectionMode::PerBroker, ..client_config(bootstrap) };
         Self(Client::new(dialer, config))

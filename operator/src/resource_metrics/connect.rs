@@ -41,7 +41,7 @@ const LAG: Family<3> = Family {
 
 impl StatusMetrics for KafkaConnect {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 
     fn kind_series(&self) -> Vec<MetricFamily> {
@@ -61,7 +61,7 @@ impl StatusMetrics for KafkaConnect {
 
 impl StatusMetrics for KafkaConnector {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 
     fn kind_series(&self) -> Vec<MetricFamily> {
@@ -72,7 +72,7 @@ impl StatusMetrics for KafkaConnector {
 
 impl StatusMetrics for KafkaMirror {
     fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.conditions.as_slice())
     }
 
     fn kind_series(&self) -> Vec<MetricFamily> {

@@ -46,8 +46,7 @@ pub(super) fn required_namespaces(
 ) -> BTreeSet<String> {
     let info = directory.get(namespace).and_then(Option::as_ref);
     let grant = info.and_then(|info| Grant::find(tenants, key, namespace, &info.labels));
-    let tenant_prefixes =
-        grant.map(|grant| expand_prefixes(&grant.tenant, namespace)).unwrap_or_default();
+    let tenant_prefixes = grant.map_or_default(|grant| expand_prefixes(&grant.tenant, namespace));
     let all = tenant_prefixes
         .iter()
         .flat_map(|(scope, prefix)| colliding_namespaces(tenants, *scope, namespace, prefix));

@@ -205,7 +205,7 @@ impl TopicReconciler {
         };
         let usage_of = |topic: &KafkaTopic| {
             let uses = |found: &TenantTopics| found.uses(topic.topic_name());
-            self.tenant_topics.as_ref().map(uses).unwrap_or_default()
+            self.tenant_topics.as_ref().map_or_default(uses)
         };
         let defaults = self.context.cluster(&self.key).map(|it| it.broker_configs());
         let defaults = defaults.unwrap_or_default();

@@ -97,7 +97,7 @@ impl UsageCache {
 
     pub(crate) fn get(&self, key: &ClusterKey) -> Arc<Usage> {
         let samplers = self.0.lock().unpoisoned();
-        samplers.get(key).map(|sampler| Arc::clone(&sampler.usage.borrow())).unwrap_or_default()
+        samplers.get(key).map_or_default(|sampler| Arc::clone(&sampler.usage.borrow()))
     }
 
     /// Stops sampling a deleted cluster.

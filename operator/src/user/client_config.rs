@@ -161,7 +161,7 @@ pub(super) fn access(
         }
     }
     private.retain(|it| it.has_tls() && !is_public(it));
-    let mut ca_bundle = private.first().map(|it| trust.ca_bundle(&it.name)).unwrap_or_default();
+    let mut ca_bundle = private.first().map_or_default(|it| trust.ca_bundle(&it.name));
     for listener_ca in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
         if !ca_bundle.contains(listener_ca.as_str()) {
             ca_bundle.push_str(listener_ca);

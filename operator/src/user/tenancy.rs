@@ -194,7 +194,7 @@ impl AclRule {
                      and for groups and transactional IDs that start with {}: correct or remove \
                      the ACL for {names}",
                     grant.topic_prefixes(),
-                    read_only.map(|it| format!(" (read-only: {it})")).unwrap_or_default(),
+                    read_only.map_or_default(|it| format!(" (read-only: {it})")),
                     grant.group_prefixes()
                 );
                 Violation { rule: Reason::AclPrefix, message }

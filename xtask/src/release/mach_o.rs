@@ -15,7 +15,7 @@ const SYSTEM_LIBRARIES: [&str; 3] = [
     "/usr/lib/libSystem.B.dylib",
 ];
 /// Header flags: no undefined symbols, and each symbol bound to a specific library.
-const BOUND: u32 = macho::MH_NOUNDEFS | macho::MH_TWOLEVEL;
+const BOUND: u32 = macho::MH_NOUNDEFS.0 | macho::MH_TWOLEVEL.0;
 /// `CSMAGIC_CODEDIRECTORY` of the kernel's `cs_blobs.h`, which has the layout of a signature.
 const CODE_DIRECTORY: usize = 0xfade_0c02;
 /// `CS_ADHOC`: there are hashes, but no signer.
@@ -31,7 +31,7 @@ pub(super) fn check(binary: &[u8], architecture: Architecture) -> Result<()> {
     };
     ensure!(header.cputype(endian) == processor, "the binary is not for {}", architecture.name());
     ensure!(header.filetype(endian) == macho::MH_EXECUTE, "not an executable");
-    ensure!(header.flags(endian) & BOUND == BOUND, "the binary has symbols without a library");
+    ensure!(header.flags(endian).0 & BOUND == BOUND, "the binary has symbols without a library");
     let mut is_signed = false;
     let mut commands = header.load_commands(endian, binary, 0)?;
     while let Some(command) = commands.next()? {
@@ -83,12 +83,12 @@ mod tests {
 
     /// A header for arm64 with one library and room for a signature, which begins at byte 256.
     fn unsigned(library: &str, flags: u32, commands: u32) -> Vec<u8> {
-        let header = [macho::MH_MAGIC_64, macho::CPU_TYPE_ARM64, 0, macho::MH_EXECUTE];
-        let load = [macho::LC_LOAD_DYLIB, 80, 24, 0, 0, 0];
+        let header = [macho::MH_MAGIC_64, macho::CPU_TYPE_ARM64.0, 0, macho::MH_EXECUTE.0];
+        let load = [macho::LC_LOAD_DYLIB.0, 80, 24, 0, 0, 0];
         let words = header.into_iter().chain([commands, 96, flags, 0]).chain(load);
         let mut binary: Vec<u8> = words.flat_map(u32::to_le_bytes).chain(library.bytes()).collect();
         binary.resize(112, 0);
-        binary.extend([macho::LC_CODE_SIGNATURE, 16, 256, 92].map(u32::to_le_bytes).concat());
+        binary.extend([macho::LC_CODE_SIGNATURE.0, 16, 256, 92].map(u32::to_le_bytes).concat());
         binary.resize(256, 0);
         binary
     }

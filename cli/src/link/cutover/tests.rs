@@ -31,7 +31,7 @@ impl Brokers {
     async fn promote(&self, interrupt: impl Future<Output = ()>) -> (u8, String) {
         let mut session = Session::open(self, "").await.unwrap();
         let error = Box::pin(attempt(&mut session, WAIT, interrupt)).await.err();
-        error.map(|it| (it.exit_code(), it.to_string())).unwrap_or_default()
+        error.map_or_default(|it| (it.exit_code(), it.to_string()))
     }
 }
 

@@ -57,7 +57,7 @@ pub(super) fn progress(resource: &Value, reason: Option<&str>) -> Poll<()> {
         (_, Some(work)) if work["reason"].as_str() == reason => Poll::Done(()),
         (_, Some(work)) => Poll::Pending(message(work)),
         _ if reason.is_none() && active("Ready").is_some() => Poll::Done(()),
-        _ => Poll::Pending(condition(resource, "Ready").map(message).unwrap_or_default()),
+        _ => Poll::Pending(condition(resource, "Ready").map_or_default(message)),
     }
 }
 

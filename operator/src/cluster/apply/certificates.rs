@@ -191,7 +191,7 @@ impl Certificates {
             external,
             at: Instant::now(),
             expires,
-            reported: all.get(&key).map(|before| before.reported.clone()).unwrap_or_default(),
+            reported: all.get(&key).map_or_default(|before| before.reported.clone()),
             unusable: unusable.clone(),
             missing,
         };
@@ -203,14 +203,14 @@ impl Certificates {
     #[must_use]
     pub(crate) fn missing(&self, key: &ClusterKey) -> Vec<Conflict> {
         let checked = self.0.lock().unpoisoned();
-        checked.get(key).map(|checked| checked.missing.clone()).unwrap_or_default()
+        checked.get(key).map_or_default(|checked| checked.missing.clone())
     }
 
     /// Returns the expiry times of the cluster's certificates.
     #[must_use]
     pub(crate) fn expires(&self, key: &ClusterKey) -> Expiry {
         let checked = self.0.lock().unpoisoned();
-        checked.get(key).map(|checked| checked.expires.clone()).unwrap_or_default()
+        checked.get(key).map_or_default(|checked| checked.expires.clone())
     }
 
     /// Returns the notices not yet published. The expiry warning includes the remaining days, so it
@@ -368,7 +368,7 @@ async fn reconcile_cas(
         Some(entries) => entries,
         // The node Secret has the same CA certificates, without the private keys.
         None => match read(client, spec, &spec.tls_secret()).await? {
-            Ok(found) => found.map(secret_data).unwrap_or_default(),
+            Ok(found) => found.map_or_default(secret_data),
             Err(conflict) => return Ok(Err(conflict)),
         },
     };
@@ -499,7 +499,7 @@ async fn load_user_provided(
         }
     }
     if let Some((source, _)) = console::client_secret(spec) {
-        let found = api.get_opt(&source.name).await?.map(secret_data).unwrap_or_default();
+        let found = api.get_opt(&source.name).await?.map_or_default(secret_data);
         all.client_secret = found.get(&source.key).and_then(|it| console::parse_client_secret(it));
         if all.client_secret.is_none() && unusable.is_none() {
             let (secret, key) = (source.name.clone(), source.key.clone());
@@ -537,7 +537,7 @@ async fn reconcile_node_secret(
         Err(conflict) => return Ok(Err(conflict)),
     };
     let leaf = found.as_ref().and_then(|entries| Identity::parse(entries.get(NODE)?));
-    let before = leaf.as_ref().map(Identity::hosts).unwrap_or_default();
+    let before = leaf.as_ref().map_or_default(Identity::hosts);
     let (none, found) = (SecretData::new(), found.as_ref());
     let (current, provided) = (found.unwrap_or(&none), custom.client_secret.as_ref());
     let mut listener_data =

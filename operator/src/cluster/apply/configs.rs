@@ -66,7 +66,7 @@ async fn try_apply(
         let before = update.ledger.clone();
         update.ledger.begin(target, &change);
         store(claims, update).await?;
-        let resource = target.map(|id| id.to_string()).unwrap_or_default();
+        let resource = target.map_or_default(|id| id.to_string());
         let request = admin.set_on_brokers([resource].into_iter(), &change);
         let result = timeout(REQUEST_TIMEOUT, request).await??;
         if let Some(error) = result.as_ref().err().filter(|it| PERMANENT.contains(&it.code)) {

@@ -281,7 +281,7 @@ impl World {
         let is_new = self.volumes.insert(id, volume.clone()).is_some_and(|old| old != volume);
         assert!(!is_new || !self.kafka.needs(id), "rule 1: {name} started without its data");
         let has_role = |role: &str| pod["metadata"]["labels"][role] == "true";
-        let initial = map.map(voters_of).unwrap_or_default().into_iter().map(ordinal).collect();
+        let initial = map.map_or_default(voters_of).into_iter().map(ordinal).collect();
         let joins = has_role(labels::CONTROLLER) && !arguments.contains(NO_AUTO_JOIN);
         if let Some(extensions) = &mut self.kafka.extensions {
             extensions.register(id, pod);

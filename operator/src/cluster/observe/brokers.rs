@@ -156,7 +156,7 @@ async fn query(
         _ => None,
     };
     let [metadata_levels, format_levels, extension_levels] =
-        levels.map(|all| all.map(Some)).unwrap_or_default();
+        levels.map_or_default(|all| all.map(Some));
     let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.supports_tls().await?;
     let has_static_quorum = spec.layout.is_strimzi() && !admin.has_dynamic_quorum().await?;

@@ -63,7 +63,7 @@ pub(super) fn desired_state(spec: &Spec, state: &ClusterState) -> Result<Desired
 /// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
 /// which can delay the others' responses.
 pub(super) fn early_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
-    let abandoned = feasible(spec, state).map(|it| it.abandoned).unwrap_or_default();
+    let abandoned = feasible(spec, state).map_or_default(|it| it.abandoned);
     abandoned.into_iter().map(PlanStep::Kubernetes).chain(startup_steps(spec, state)).collect()
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn step(
 #[must_use]
 pub(crate) fn explain(health: Health, target: &Target, live: Option<&KafkaState>) -> Health {
     let Some((requested, levels)) = pending(target, live) else { return health };
-    let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+    let cause = levels.limit.as_ref().map_or_default(|it| format!(" ({it})"));
     let is_held = requested == Extensions::Enabled && !target.runs_links;
     if is_held || target.rollout_outcome != RolloutOutcome::Verified {
         health

@@ -157,7 +157,7 @@ fn explain_request(health: Health, request: &Request<'_>) -> Health {
         );
         health.or_stalled(feature.downgrade, message)
     } else if *level > levels.supported {
-        let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+        let cause = levels.limit.as_ref().map_or_default(|it| format!(" ({it})"));
         let message = format!(
             "not all nodes support {name} {version}: upgrade the broker image, or set {field} to \
              {supported}{cause}"

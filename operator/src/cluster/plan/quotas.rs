@@ -26,7 +26,7 @@ pub(crate) fn request(target: &Target, live: Option<&KafkaState>) -> Option<Admi
     if target.default_quotas.is_none() && !target.known_default_quotas.managed {
         return None;
     }
-    let desired = target.default_quotas.as_ref().map(values).unwrap_or_default();
+    let desired = target.default_quotas.as_ref().map_or_default(values);
     let change: DefaultQuotaChange = NAMES
         .into_iter()
         .zip(desired)

@@ -81,7 +81,7 @@ fn claim_expansion(
         return None;
     }
     let name = claim.name_any();
-    let why = resize_message(claim).map(|why| format!(": {why}")).unwrap_or_default();
+    let why = resize_message(claim).map_or_default(|why| format!(": {why}"));
     let timed_out = last_resize_time(claim)
         .is_some_and(|since| observed.at.duration_since(since) > EXPANSION_TIMEOUT);
     if !timed_out && !is_infeasible(claim) {

@@ -137,7 +137,7 @@ pub(crate) fn to_unregister(
         });
         removed.collect()
     };
-    live.map(removed).unwrap_or_default()
+    live.map_or_default(removed)
 }
 
 /// Describes the replicas on these brokers, if any.

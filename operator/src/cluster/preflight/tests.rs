@@ -52,10 +52,9 @@ impl World {
         let check = check_bucket(&client, &self.raw, &spec, &history, &self.observed);
         let pending = Box::pin(check).await.unwrap();
         let spec = bucket::select(spec, &history, pending.is_some(), bucket::phase(&self.raw));
-        let text = |it: Health| {
-            format!("{} {}", it.stalled.map(Reason::name).unwrap_or_default(), it.message)
-        };
-        (Target::initial(&spec), pending.map(text).unwrap_or_default())
+        let text =
+            |it: Health| format!("{} {}", it.stalled.map_or_default(Reason::name), it.message);
+        (Target::initial(&spec), pending.map_or_default(text))
     }
 
     fn pod(&self) -> Value {

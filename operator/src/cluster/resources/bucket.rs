@@ -45,7 +45,7 @@ impl MountedSecret {
     }
 
     fn property(&self) -> (String, String) {
-        let file = self.entry.map(|entry| format!("/{entry}")).unwrap_or_default();
+        let file = self.entry.map_or_default(|entry| format!("/{entry}"));
         (format!("barnabas.{}", self.config), format!("{}{file}", self.mount().mount_path))
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn secrets(target: &Target, pool: &Pool) -> Vec<MountedSecret> {
 
 /// The configs of a pool's nodes.
 pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
-    target.bucket.as_ref().map(|it| configs(it, &secrets(target, pool))).unwrap_or_default()
+    target.bucket.as_ref().map_or_default(|it| configs(it, &secrets(target, pool)))
 }
 
 /// The configs of a container that mounts `secrets`.

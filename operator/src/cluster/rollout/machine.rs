@@ -147,7 +147,7 @@ fn start(previous: Option<Attempt>, facts: &Facts) -> Attempt {
     let previous = previous.filter(|it| !it.nodes.is_empty());
     let metadata_version = previous.as_ref().and_then(|it| it.metadata_version);
     let format_version = previous.as_ref().and_then(|it| it.format_version);
-    let mut nodes = previous.map(|it| it.nodes).unwrap_or_default();
+    let mut nodes = previous.map_or_default(|it| it.nodes);
     for progress in nodes.values_mut() {
         progress.reset(progress.stage.min(Stage::Exposed));
     }

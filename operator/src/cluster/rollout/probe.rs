@@ -51,8 +51,8 @@ pub(super) async fn run(
     record: &Record,
     facts: &Facts,
 ) -> Round {
-    let subjects = record.attempt.as_ref().map(Attempt::subjects).unwrap_or_default();
-    let level = |id: &i32| facts.nodes.get(id).map(|node| node.level).unwrap_or_default();
+    let subjects = record.attempt.as_ref().map_or_default(Attempt::subjects);
+    let level = |id: &i32| facts.nodes.get(id).map_or_default(|node| node.level);
     let mut brokers: Vec<_> = state.observed.broker_addresses(target).into_iter().collect();
     brokers.retain(|(id, _)| level(id) >= Level::Ready);
     brokers.sort_by_key(|(id, _)| (!subjects.contains(id), level(id)));

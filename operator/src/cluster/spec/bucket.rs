@@ -56,7 +56,7 @@ impl BucketSettings {
     pub(crate) fn retention(&self) -> BTreeMap<String, String> {
         let backup = self.storage.backup.as_ref();
         let backup = backup.filter(|it| it.enabled != Some(false) || self.retains_while_disabled);
-        backup.map(Backup::retention_configs).unwrap_or_default()
+        backup.map_or_default(Backup::retention_configs)
     }
 
     /// Each store's part of its config names, its URL and its access settings.

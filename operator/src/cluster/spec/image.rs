@@ -38,7 +38,7 @@ pub(crate) fn tag_supports_tls(image: &str) -> bool {
 /// Returns the default images recorded on a StatefulSet.
 #[must_use]
 pub(crate) fn defaults(set: &StatefulSet) -> Vec<String> {
-    let images = set.annotations().get(DEFAULTS).map(String::as_str).unwrap_or_default();
+    let images = set.annotations().get(DEFAULTS).map_or_default(String::as_str);
     images.split_whitespace().map(str::to_owned).collect()
 }
 

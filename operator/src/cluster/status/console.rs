@@ -24,7 +24,7 @@ pub(crate) fn report(
     status.conditions.retain(|it| it.reason != Reason::ConsoleUnreachable);
     let is_closed = console_peers(target).is_some_and(|peers| peers.is_empty());
     if is_closed && status.conditions.iter().all(|it| it.type_ != WARNING) {
-        let before = cluster.status.as_ref().map(|it| it.conditions.as_slice()).unwrap_or_default();
+        let before = cluster.status.as_ref().map_or_default(|it| it.conditions.as_slice());
         let warning = Warning { reason: Reason::ConsoleUnreachable, message: MESSAGE.to_owned() };
         warn(&mut status.conditions, &[warning], before, now);
     }

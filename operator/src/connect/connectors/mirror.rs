@@ -131,7 +131,7 @@ pub(super) fn target(
         reference_topic: runtime.storage.status_topic.clone(),
         replicas: replicas.and_then(|text| text.trim().parse().ok()).unwrap_or(-1),
         existing_before: previous.and_then(|it| Some(it.copies.as_ref()?.existing.clone())),
-        unread_before: previous.map(|it| it.unread.clone()).unwrap_or_default(),
+        unread_before: previous.map_or_default(|it| it.unread.clone()),
         has_started_unchecked: false,
         managed: BTreeSet::new(),
         repairs: !accepts(mirror, Reason::ConfigsNotCopied),

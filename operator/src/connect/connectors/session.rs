@@ -118,8 +118,7 @@ impl Session {
 
         let redactor =
             live.filter(|_| has_failed).and_then(|it| self.sync.values.redactor(&it.config));
-        let mut status =
-            live.map(|it| status::observed(name, it, redactor.as_ref())).unwrap_or_default();
+        let mut status = live.map_or_default(|it| status::observed(name, it, redactor.as_ref()));
         let problem = config.err().or_else(|| self.jobs.problem(name, Lane::Configure, now));
         let problem = problem.or_else(|| revoked.map(Problem::from));
         let problem =

@@ -24,7 +24,7 @@ pub(super) struct Needs {
 
 impl Needs {
     pub(super) fn new(spec: &KafkaConnectSpec, default_image: &str) -> Self {
-        let added = spec.template.as_ref().map(|it| it.extensions.clone()).unwrap_or_default();
+        let added = spec.template.as_ref().map_or_default(|it| it.extensions.clone());
         let defaults = [default_image, default_image.trim_start_matches("docker.io/")];
         let images = spec.image.iter().chain(spec.plugins.iter().map(|it| &it.image));
         let images = images.chain(added.sidecars.iter().map(|it| &it.image));

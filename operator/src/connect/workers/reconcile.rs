@@ -300,7 +300,7 @@ impl<'a> Workers<'a> {
         let (client, parent) = (&self.context.client, Parent::from(&**connect));
         let certificates = parent.read_secret(client, &self.names.tls_secret()).await?;
         let config = parent.read_secret(client, &self.names.config_secret()).await?;
-        let properties = config.map(|data| files::client_properties(&data)).unwrap_or_default();
+        let properties = config.map_or_default(|data| files::client_properties(&data));
         let tls = certificates.and_then(|data| files::client_tls(&data, &self.names));
         let pods = list_pods(client, &self.names, stateful_set).await?;
         self.lacks_cp = pods.iter().any(lacks_cp);

@@ -249,7 +249,7 @@ impl Coverage {
             Some(TopicBackup {
                 name: topic.name.to_string(),
                 id: topic.id,
-                configs: configs.map(|configs| (**configs).clone()).unwrap_or_default(),
+                configs: configs.map_or_default(|configs| (**configs).clone()),
                 replication_factor: topic.partition(0)?.original_replica_count(),
                 partitions: partitions.collect::<Option<_>>()?,
             })

@@ -86,7 +86,7 @@ impl Selection {
             let Some(current) = image.topics.by_id(topic.id) else { return false };
             topic.name = current.name.to_string();
             let configs = image.configs.get(&ConfigResource::topic(topic.name.as_str()));
-            topic.configs = configs.map(|it| (**it).clone()).unwrap_or_default();
+            topic.configs = configs.map_or_default(|it| (**it).clone());
             true
         });
     }

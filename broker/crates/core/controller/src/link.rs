@@ -14,7 +14,7 @@ use barnabas_metadata::link::{
 };
 use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LINKS_V2, MetadataRecord};
 use barnabas_wire::ErrorCode;
-use rand::RngCore;
+use rand::Rng;
 
 use crate::producer_ids::skip_producer_ids;
 use crate::{ApiError, Controller, ControllerResult};

@@ -41,7 +41,7 @@ impl UsageLedger {
         let (old, new) = (replay(stored, &[]), replay(stored, records));
         let before = stored.map(|it| TopicShape { configs: &old.1, ..it });
         let after = TopicShape { partitions: new.0, configs: &new.1 };
-        let growth = after.usage().growth(before.map(TopicShape::usage).unwrap_or_default());
+        let growth = after.usage().growth(before.map_or_default(TopicShape::usage));
         let is_default =
             |name: &str, value: &str| controller.layers().is_topic_default(name, value);
         let mut totals = Vec::new();
@@ -110,7 +110,7 @@ pub(crate) fn eligible_brokers(
 /// existing topic: administrators must be able to set them, so the request handler checks them.
 fn replay(topic: Option<TopicShape<'_>>, records: &[MetadataRecord]) -> (i64, ResourceConfigs) {
     let (mut partitions, mut configs) =
-        topic.map(|it| (it.partitions, it.configs.clone())).unwrap_or_default();
+        topic.map_or_default(|it| (it.partitions, it.configs.clone()));
     for record in records {
         match record {
             MetadataRecord::Partition(_) => partitions += 1,

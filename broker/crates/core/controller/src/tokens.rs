@@ -15,7 +15,7 @@ use barnabas_wire::api::{
     ExpireDelegationTokenResponse, RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
 use barnabas_wire::{ErrorCode, SecretBytes, Uuid};
-use rand::RngCore;
+use rand::Rng;
 
 use crate::token_index::TokenIndex;
 use crate::{Controller, ControllerResult, WithPrincipal};

@@ -64,8 +64,7 @@ impl ReplicaTracker {
             .iter()
             .filter(|(key, _)| key.id == voter.id)
             .max_by_key(|(_, replica)| replica.last_fetch_ms)
-            .map(|(_, replica)| *replica)
-            .unwrap_or_default()
+            .map_or_default(|(_, replica)| *replica)
     }
 
     /// The key of the replica that most recently fetched with this node id.

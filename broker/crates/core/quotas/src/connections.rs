@@ -65,7 +65,7 @@ impl ConnectionRateLimiter {
         client: Option<IpAddr>,
         now_ms: i64,
     ) -> ConnectionDecision {
-        let wait = client.map(|address| self.add_address(address, now_ms)).unwrap_or_default();
+        let wait = client.map_or_default(|address| self.add_address(address, now_ms));
         if !wait.is_zero() {
             return ConnectionDecision::Rejected(wait);
         }

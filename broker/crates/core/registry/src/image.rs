@@ -127,7 +127,7 @@ impl Image {
 
     /// The subject's versions in ascending order, including soft-deleted ones.
     pub fn versions(&self, subject: &str) -> std::slice::Iter<'_, Arc<Entry>> {
-        self.subjects.get(subject).map(|versions| versions.iter()).unwrap_or_default()
+        self.subjects.get(subject).map_or_default(|versions| versions.iter())
     }
 
     /// Finds a version. Soft-deleted ones count if `deleted` is set.

@@ -121,7 +121,7 @@ impl<'a> Registration<'a> {
     pub fn conflicts(&self, with: Option<Version>) -> Result<Vec<String>, Error> {
         let earlier = match with {
             None => self.image.versions(self.subject).as_slice(),
-            Some(Version::Latest) => self.latest().map(std::slice::from_ref).unwrap_or_default(),
+            Some(Version::Latest) => self.latest().map_or_default(std::slice::from_ref),
             Some(version) => {
                 let found = self.image.version(self.subject, version, false);
                 std::slice::from_ref(found.map_err(|it| Code::VersionNotFound.with(it.message))?)

@@ -130,7 +130,7 @@ pub async fn submit(
     let response = exchange(stream, frame.map_err(io::Error::other)?, max_response_bytes).await?;
     let cause = match response.error_code {
         ErrorCode::NONE => {
-            let data = response.response_data.map(|data| data.0).unwrap_or_default();
+            let data = response.response_data.map_or_default(|data| data.0);
             let decoded = ForwardedResponse::decode(&mut Decoder::new(data), 0);
             return decoded.map_err(|_| io::Error::other("malformed response"));
         }

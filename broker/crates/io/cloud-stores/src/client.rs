@@ -116,7 +116,7 @@ impl Client {
         let unchanged = loaded
             .take()
             .filter(|it| it.credentials == credentials && it.authorities == authorities);
-        let mut backends = unchanged.map(|it| it.backends).unwrap_or_default();
+        let mut backends = unchanged.map_or_default(|it| it.backends);
         let backend = match backends.remove(&integrity) {
             Some(backend) => backend,
             None => self.build(integrity, &credentials, &authorities)?,

@@ -152,7 +152,7 @@ impl ConnectClient {
         body: Option<Value>,
         (limit, response_bytes_max): Limits,
     ) -> Result<Bytes> {
-        let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
+        let body = body.map_or_default(|body| Bytes::from(body.to_string()));
         let sent = self.transport.send(Request { method, target, body, response_bytes_max });
         let response = tokio::time::timeout(limit, sent).await;
         let response = response.map_err(|_| ConnectError::Timeout(limit))??;

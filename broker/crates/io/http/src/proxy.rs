@@ -80,7 +80,7 @@ impl Proxies {
         let no_proxy = format!("{CLUSTER_DOMAINS},{no_proxy}");
         // `Matcher` silently ignores a malformed proxy URL. Use a placeholder for host matching,
         // and parse the real URL separately.
-        let hosts = Matcher::builder().https("http://proxy.invalid").no(no_proxy).build();
+        let hosts = Matcher::builder().https("http://proxy.invalid").no(no_proxy).build_lossy();
         Self(Some(Box::new(Rules { proxy: Proxy::parse(https_proxy), hosts })))
     }
 
@@ -102,7 +102,7 @@ impl Proxies {
 impl Proxy {
     fn parse(text: &str) -> Option<Self> {
         let any = Uri::from_static("https://any.invalid");
-        let found = Matcher::builder().https(text).build().intercept(&any)?;
+        let found = Matcher::builder().https(text).build_lossy().intercept(&any)?;
         let url = Url::parse(&found.uri().to_string()).filter(|url| !url.is_encrypted)?;
         Some(Self { url, authorization: found.basic_auth().cloned() })
     }

@@ -53,7 +53,7 @@ impl RegistryClient {
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!("{name}={}", escape(value)))
             .collect();
-        let body = body.map(|body| body.to_string().into()).unwrap_or_default();
+        let body = body.map_or_default(|body| body.to_string().into());
         let request = Request { method, path, query: pairs.join("&"), body };
         let response = timeout(self.timeout, self.send(request)).await;
         let response = response.map_err(|_| RegistryError::Timeout(self.timeout))??;

@@ -19,7 +19,7 @@ use barnabas_disk::{Disk, RealDisk};
 use barnabas_objects::{LocalStores, Stores};
 use rand::distr::{Distribution, StandardUniform};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::clock::{Clock, SystemClock};

@@ -146,7 +146,7 @@ impl Drop for RunningWrite<'_> {
     fn drop(&mut self) {
         let is_slow = self.started.elapsed() >= SLOW;
         // Store only changes, so that all cores keep the value cached.
-        let _ = self.writes.streak.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |streak| {
+        let _ = self.writes.streak.try_update(Ordering::Relaxed, Ordering::Relaxed, |streak| {
             let next = if is_slow { SLOW_STREAK.min(streak + 1) } else { 0 };
             (next != streak).then_some(next)
         });

@@ -146,7 +146,7 @@ fn dump_log_segments_reads_our_files() {
 /// The last entry of each producer in a snapshot, which is the only one that Kafka writes.
 fn newest(snapshot: &[u8]) -> BTreeMap<&[u8], &[u8]> {
     let (_version_crc_and_count, entries) = snapshot.split_at(10);
-    entries.chunks_exact(46).map(|entry| (&entry[..8], entry)).collect()
+    entries.as_chunks::<46>().0.iter().map(|entry| (&entry[..8], &entry[..])).collect()
 }
 
 /// Batches of all kinds: plain, compressed, idempotent, transactional with markers.

@@ -59,7 +59,7 @@ pub(crate) async fn rewrite(
 ) -> Result<Vec<RemoteSegment>> {
     let (mut members, mut bytes, mut damaged) = (Vec::new(), 0, Vec::new());
     for (key, segments) in content.evict_packs() {
-        let old = backups.bucket.reader().find(&key).await?.map(|it| it.bytes).unwrap_or_default();
+        let old = backups.bucket.reader().find(&key).await?.map_or_default(|it| it.bytes);
         for segment in segments {
             let Some(copy) = Pack::extract(&old, segment) else {
                 damaged.push(segment.clone());

@@ -62,7 +62,7 @@ impl Links {
     #[must_use]
     pub fn report(&self, link: &str) -> BrokerReport {
         let copier = self.copiers.lock().unpoisoned().get(link).cloned();
-        copier.map(|copier| copier.report()).unwrap_or_default()
+        copier.map_or_default(|copier| copier.report())
     }
 
     /// The status of a link, if this broker coordinates it.

@@ -86,7 +86,7 @@ impl LagMetrics {
         if groups.is_none() {
             text.push_str("# Consumer lag collection is starting; scrape again in ten seconds.\n");
         }
-        text::write(text, groups.as_deref().map(Vec::as_slice).unwrap_or_default());
+        text::write(text, groups.as_deref().map_or_default(Vec::as_slice));
     }
 }
 

@@ -213,7 +213,7 @@ impl Collector for PartitionGauges {
         let per_partition = FAMILIES.iter().map(|family| {
             let series = states.iter().filter_map(|state| {
                 let value = (family.value)(state)?;
-                let partition = state.partition.map(|id| id.to_string()).unwrap_or_default();
+                let partition = state.partition.map_or_default(|id| id.to_string());
                 Some(([partition, state.topic.clone()], value as f64))
             });
             gauges(family.name, family.help, LABELS, series)

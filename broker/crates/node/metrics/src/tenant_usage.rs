@@ -37,7 +37,7 @@ fn family<'a>(
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge");
     for (TenantUsage { name: tenant, .. }, limit, value) in series {
         let Some(value) = value else { continue };
-        let label = limit.map(|limit| format!("limit=\"{}\",", limit.key())).unwrap_or_default();
+        let label = limit.map_or_default(|limit| format!("limit=\"{}\",", limit.key()));
         let _ = writeln!(text, "{name}{{{label}tenant=\"{tenant}\"}} {value}");
     }
 }

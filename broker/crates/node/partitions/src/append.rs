@@ -95,7 +95,7 @@ impl Replica {
 
     /// Returns the default if the replica has never rejected a first batch.
     fn with_rejections<T: Default>(&self, call: impl FnOnce(&mut FirstBatches) -> T) -> T {
-        self.first_batches.lock().unpoisoned().as_deref_mut().map(call).unwrap_or_default()
+        self.first_batches.lock().unpoisoned().as_deref_mut().map_or_default(call)
     }
 
     fn hold_successors(&self, batch: ProducerFields, now_ms: i64) {

@@ -73,7 +73,7 @@ impl Assignments {
             {
                 let mut waiting = self.waiting();
                 let rest = waiting.keys().nth(REQUEST_MAX).copied();
-                let rest = rest.map(|key| waiting.split_off(&key)).unwrap_or_default();
+                let rest = rest.map_or_default(|key| waiting.split_off(&key));
                 let batch = std::mem::replace(&mut *waiting, rest);
                 if !batch.is_empty() {
                     return batch;

@@ -121,7 +121,7 @@ impl LogDir {
         let checkpoints = Arc::new(Checkpoints::load(Arc::clone(&disk), path)?);
         let has_crashed = clean_shutdown.is_none() && !discovered.partitions.is_empty();
         let old_journals = OldJournals::replay(&disk, path, &entries, &checkpoints, has_crashed)?;
-        let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
+        let name = path.file_name().map_or_default(|name| name.to_string_lossy());
         Ok(Self {
             threads: DiskThreads::start(&name, threads).map_err(OpenDirError::Threads)?,
             reads: ReadQueue::start().map_err(OpenDirError::Threads)?,

@@ -195,7 +195,7 @@ impl PartitionLoad<'_> {
             open: log.open_transactions(),
             has_producers: log.producer_count() > 0,
             is_read_only: self.replica.settings().is_read_only(),
-            seal: link.map(|it| it.seal).unwrap_or_default(),
+            seal: link.map_or_default(|it| it.seal),
             first_local_offset: first_local.map(|it| it.start_offset),
         };
         let tail = batches::tail(backup, loaded, self.epoch);

@@ -77,9 +77,8 @@ pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
     }
     if let Some(tiered_storage) = &node.bucket_services.tiered_storage {
         let node = Arc::clone(node);
-        let voters = move || {
-            node.cluster.controller.get().map(|link| link.quorum_state().voters).unwrap_or_default()
-        };
+        let voters =
+            move || node.cluster.controller.get().map_or_default(|link| link.quorum_state().voters);
         tasks.spawn(inherit(Arc::clone(tiered_storage).run(Arc::new(voters))));
     }
     if let Some(backups) = &node.bucket_services.backups {

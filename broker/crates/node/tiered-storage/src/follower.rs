@@ -36,7 +36,7 @@ pub(crate) async fn follow(
     }
     // Until the current leader has fenced the manifest, an earlier leader can still drop segments.
     let manifest = manifest.filter(|it| it.leader_epoch() == epoch && leader_epoch() == epoch);
-    let segments = manifest.as_deref().map(Manifest::segments).unwrap_or_default();
+    let segments = manifest.as_deref().map_or_default(Manifest::segments);
     let is_emptied = segments.is_empty() && manifest.as_deref().is_some_and(Manifest::was_tiered);
     if is_emptied && awaits_deletion(replica) {
         let replica = Arc::clone(replica);

@@ -10,8 +10,7 @@ use crate::memory::proportional;
 
 /// Decodes a key and a value (see [`crate::files`]). Accepted records must round-trip.
 pub fn run(data: &[u8]) {
-    for pair in split(data, 1).chunks_exact(2) {
-        let [(_, key), (_, value)] = pair else { continue };
+    for [(_, key), (_, value)] in split(data, 1).as_chunks().0 {
         let length = key.len() + value.len();
         let Ok(record) = proportional(length, || ControlRecord::decode(key, value)) else {
             continue;

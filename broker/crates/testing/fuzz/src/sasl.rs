@@ -103,7 +103,7 @@ impl Listener {
 
     fn messages(&self, mechanism: Mechanism) -> Vec<Vec<u8>> {
         let found = self.messages.iter().find(|(known, _)| *known == mechanism);
-        found.map(|(_, messages)| messages.clone()).unwrap_or_default()
+        found.map_or_default(|(_, messages)| messages.clone())
     }
 
     /// Authenticates the user and returns the client messages.

@@ -85,7 +85,7 @@ impl Arguments {
     /// The command that replays a seed with tracing, including all options that affect the run.
     pub(crate) fn replay(&self, seed: u64) -> String {
         let program = std::env::args().next().unwrap_or_default();
-        let nodes = self.nodes.map(|nodes| format!(" --nodes {nodes}")).unwrap_or_default();
+        let nodes = self.nodes.map_or_default(|nodes| format!(" --nodes {nodes}"));
         format!("{program} --seed {seed} --seconds {}{nodes} --trace", self.seconds)
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// A seeded generator; clones share it.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ impl Random {
     /// A random `u64`.
     #[must_use]
     pub fn number(&self) -> u64 {
-        self.with(Rng::random)
+        self.with(RngExt::random)
     }
 
     /// A number of the range, which must not be empty.

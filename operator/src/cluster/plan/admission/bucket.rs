@@ -12,7 +12,7 @@ use crate::cluster::state::observed::Observed;
 
 pub(crate) fn phase(cluster: &KafkaCluster) -> RestorePhase {
     let restore = cluster.status.as_ref().and_then(|status| status.restore.as_ref());
-    restore.map(|restore| restore.phase).unwrap_or_default()
+    restore.map_or_default(|restore| restore.phase)
 }
 
 /// Keeps an edit of only the backups' retention out of the pods, if dynamic configs can deliver it.

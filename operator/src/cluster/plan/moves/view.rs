@@ -62,7 +62,7 @@ impl<'a> MoveView<'a> {
 
     /// The planned moves of one kind that have not started.
     pub(crate) fn pending(&self, kind: impl Fn(&Targets) -> &[Move]) -> Vec<Move> {
-        let planned = self.moves.targets.as_deref().map(kind).unwrap_or_default();
+        let planned = self.moves.targets.as_deref().map_or_default(kind);
         let pending = planned.iter().filter_map(|it| {
             let partition = self.partition(&it.topic, it.index)?;
             let is_waiting = partition.replicas == it.from

@@ -3,7 +3,7 @@ mod world;
 use barnabas_crds::cluster::RolloutPhase::{
     Canary, Failed, Progressing, RolledBack, RollingBack, Soaking, Succeeded,
 };
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use self::world::{LIMIT, World};

@@ -3,7 +3,7 @@
 use barnabas_crds::cluster::Extensions;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
 use super::revocation::TENANT;

@@ -7,7 +7,7 @@ use barnabas_crds::user::AuthenticationType;
 use kube::ResourceExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use super::world::{Id, LISTENERS, World};
@@ -145,7 +145,7 @@ impl Run {
             }
         }
         let authentication = if name.starts_with("pods") {
-            let accounts: Vec<_> = ["a", "b", "c"].choose_multiple(rng, 2).collect();
+            let accounts: Vec<_> = ["a", "b", "c"].sample(rng, 2).collect();
             json!({"type": "service-account", "serviceAccounts": accounts})
         } else {
             match rng.random_range(0..6_u32) {

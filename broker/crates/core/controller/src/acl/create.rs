@@ -7,7 +7,7 @@ use barnabas_wire::api::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
 };
 use barnabas_wire::{ErrorCode, Uuid};
-use rand::RngCore;
+use rand::Rng;
 
 use crate::record_budget::BYTES_PER_OPERATION_MAX;
 use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};

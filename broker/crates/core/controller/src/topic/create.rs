@@ -12,7 +12,7 @@ use barnabas_wire::api::create_topics::{
     CreateTopicsResponse,
 };
 use barnabas_wire::{ErrorCode, Uuid};
-use rand::RngCore;
+use rand::Rng;
 
 use super::name;
 use crate::duplicates::duplicates;

@@ -135,7 +135,7 @@ impl Coordinator {
             None => find(&self.groups, name)?,
         };
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
-        let delay_ms = Some(group.initial_delay_ms(context)).filter(|_| group.is_empty());
+        let delay_ms = group.is_empty().then_some(group.initial_delay_ms(context));
         let delay_ms = delay_ms.filter(|delay_ms| *delay_ms > 0);
         let timer = group.assign_timer();
         let is_waiting = delay_ms.is_some() || self.timers.has(&timer);

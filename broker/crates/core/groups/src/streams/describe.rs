@@ -74,7 +74,7 @@ impl Group {
     fn describe_member(&self, member: &Member) -> DescribedMember {
         let description = &member.description;
         let endpoint = description.user_endpoint.as_ref();
-        let target = self.targets.get(&member.id).map(assignment).unwrap_or_default();
+        let target = self.targets.get(&member.id).map_or_default(assignment);
         DescribedMember {
             member_id: member.id.clone(),
             member_epoch: member.current.epoch,

@@ -38,7 +38,7 @@ impl Survey {
     ///
     /// Fails if no broker knows the partition.
     pub fn leader(&self, name: &str, id: Uuid, partition: i32) -> Result<SourceLeader, Problem> {
-        let views = self.topics.get(name).map(Vec::as_slice).unwrap_or_default();
+        let views = self.topics.get(name).map_or_default(Vec::as_slice);
         let leaders = views.iter().map(|topic| {
             check_topic(name, id, Some(topic)).ok()?;
             let at = topic.partitions.binary_search_by_key(&partition, |it| it.partition_index);

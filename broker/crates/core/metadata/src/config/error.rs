@@ -119,5 +119,5 @@ impl ConfigError {
 }
 
 fn did_you_mean(nearest: Option<&'static str>) -> String {
-    nearest.map(|name| format!(" Did you mean {name}?")).unwrap_or_default()
+    nearest.map_or_default(|name| format!(" Did you mean {name}?"))
 }

@@ -259,7 +259,7 @@ impl Source<'_> {
     }
 
     fn text(&self, name: &str) -> String {
-        self.value(name).map(|value| value.to_string()).unwrap_or_default()
+        self.value(name).map_or_default(|value| value.to_string())
     }
 
     fn segment_bytes(&self) -> i32 {

@@ -75,7 +75,7 @@ impl LinksImage {
     /// The cut-over points of a released topic, by partition.
     #[must_use]
     pub fn cutovers(&self, id: Uuid) -> Vec<Cutover> {
-        self.0.cutovers.get(&id).map(|it| it.values().copied().collect()).unwrap_or_default()
+        self.0.cutovers.get(&id).map_or_default(|it| it.values().copied().collect())
     }
 
     /// The lowest producer id that brokers may still assign. Raised by every cut-over.

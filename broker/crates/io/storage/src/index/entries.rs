@@ -378,7 +378,7 @@ impl<const N: usize> Entries<N> {
     }
 
     fn pending(&self) -> &[[u8; N]] {
-        self.active.as_ref().map(|active| active.pending.as_slice()).unwrap_or_default()
+        self.active.as_ref().map_or_default(|active| active.pending.as_slice())
     }
 
     fn active(&mut self) -> &mut Active<N> {

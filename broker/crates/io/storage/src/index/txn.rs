@@ -58,8 +58,8 @@ impl TxnIndex {
         let mut bytes = [0; ENTRY];
         bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
         let fields = [txn.producer_id, txn.first_offset, txn.last_offset, txn.last_stable_offset];
-        for (at, field) in bytes[2..].chunks_exact_mut(8).zip(fields) {
-            at.copy_from_slice(&field.to_be_bytes());
+        for (at, field) in bytes[2..].as_chunks_mut::<8>().0.iter_mut().zip(fields) {
+            *at = field.to_be_bytes();
         }
         self.entries.push(partition_dir, bytes)
     }

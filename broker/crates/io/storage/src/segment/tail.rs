@@ -46,7 +46,7 @@ impl TailCache {
     /// An empty cache; `None` if the volume's budget is exhausted.
     pub(super) fn new(volume: &Arc<Volume>) -> Option<Self> {
         let reserve = |used| Some(used + TAIL_BYTES).filter(|used| *used <= VOLUME_BYTES);
-        volume.cached_bytes().fetch_update(Relaxed, Relaxed, reserve).ok()?;
+        volume.cached_bytes().try_update(Relaxed, Relaxed, reserve).ok()?;
         let share = Arc::new(Share { live_bytes: AtomicUsize::new(0), volume: Arc::clone(volume) });
         Some(Self { writes: VecDeque::new(), len: 0, end: 0, share })
     }
@@ -94,7 +94,7 @@ impl TailCache {
     /// `None` while slow readers hold too much.
     fn join<'a>(&self, len: usize, pieces: impl Iterator<Item = &'a [u8]>) -> Option<Bytes> {
         let reserve = |live| Some(live + len).filter(|live| *live <= LIVE_BYTES_MAX);
-        self.share.live_bytes.fetch_update(Relaxed, Relaxed, reserve).ok()?;
+        self.share.live_bytes.try_update(Relaxed, Relaxed, reserve).ok()?;
         let mut bytes = Vec::with_capacity(len);
         pieces.for_each(|piece| bytes.extend_from_slice(piece));
         Some(Bytes::from_owner(Buffer { bytes, share: Arc::clone(&self.share) }))

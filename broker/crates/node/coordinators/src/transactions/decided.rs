@@ -113,7 +113,7 @@ impl TransactionCoordinator {
                         Err(NoResponse::Fenced)
                     }
                 };
-                let ended = response.as_ref().map(written_partitions).unwrap_or_default();
+                let ended = response.as_ref().map_or_default(written_partitions);
                 let (done, rest) = split(markers, &ended);
                 self.warn_of_markers(route.destination, &rest, &response);
                 (done, rest)

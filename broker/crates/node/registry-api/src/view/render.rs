@@ -106,7 +106,7 @@ impl View<'_> {
 
     fn text<'e>(&self, entry: &'e Entry) -> Result<Cow<'e, str>, Error> {
         let content = &entry.content;
-        let format = self.call.format().map(str::to_ascii_lowercase).unwrap_or_default();
+        let format = self.call.format().map_or_default(str::to_ascii_lowercase);
         match (format.as_str(), content.format()) {
             // The result contains the referenced schemas.
             ("resolved", Ok(Format::Avro)) => {

@@ -113,7 +113,7 @@ impl TenantMeter {
         let definition = self.accounts.definition(tenant);
         let limit = definition.and_then(|it| it.limit(Limit::Connections)).unwrap_or(u64::MAX);
         let increment = |open: u64| (open < limit).then_some(open + 1);
-        if counters.connections.fetch_update(Relaxed, Relaxed, increment).is_err() {
+        if counters.connections.try_update(Relaxed, Relaxed, increment).is_err() {
             counters.rejected(Limit::Connections);
             return Err(TooManyConnections { tenant: Arc::clone(tenant), limit });
         }

@@ -322,7 +322,7 @@ fn inter_broker(
                 );
                 return Err(SettingsError::invalid(name, reason));
             }
-            Ok(advertised.first().map(|listener| listener.name.clone()).unwrap_or_default())
+            Ok(advertised.first().map_or_default(|listener| listener.name.clone()))
         }
     }
 }

@@ -244,7 +244,7 @@ fn needs_compaction(replica: &Replica, level: Level) -> bool {
 fn with_remote(node: &Node, replica: &Replica, local: u64) -> [Reading; 3] {
     let (start, local_start) = (replica.log.start_offset(), replica.log.local_start_offset());
     let manifest = node.bucket().and_then(|it| it.recent_manifest(partition_id(replica.key)));
-    let segments = manifest.as_ref().map(|it| it.segments_from(start)).unwrap_or_default();
+    let segments = manifest.as_ref().map_or_default(|it| it.segments_from(start));
     let below = |until: i64| -> u64 {
         let bytes = |it: &RemoteSegment| {
             prorated(it.log_bytes, &(it.base_offset..it.end_offset), &(start..until))

@@ -46,7 +46,7 @@ impl Node {
     /// The seconds since this broker last rejected a tenant's request, by reason.
     pub(crate) fn date_rejections(&self, tenant: &Tenant) -> BTreeMap<String, u64> {
         let counters = self.monitoring.metrics.tenants.get(&tenant.name);
-        counters.map(|it| it.date_rejections(self.clock.monotonic_ms())).unwrap_or_default()
+        counters.map_or_default(|it| it.date_rejections(self.clock.monotonic_ms()))
     }
 
     fn cluster_usage(&self, image: &Image, tenant: &Tenant) -> TenantUsage {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// A schema that the generated ones may reference.
 pub(crate) const REFERENCE: &str = r#"{"type":"record","name":"a.Money","fields":[

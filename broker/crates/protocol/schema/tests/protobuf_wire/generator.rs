@@ -1,7 +1,7 @@
 //! Generates valid `.proto` files with members in any order and varied spelling.
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Field types, each with a valid default.
 const SCALARS: &[(&str, &str)] = &[

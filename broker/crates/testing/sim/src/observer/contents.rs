@@ -22,7 +22,7 @@ pub(super) type Batch = (i64, i32, u32);
 pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
     let mut replicas: BTreeMap<PartitionKey, Vec<(i32, Arc<Replica>)>> = BTreeMap::new();
     for host in &cluster.hosts {
-        for replica in host.node().map(|node| node.replicas.partitions.all()).unwrap_or_default() {
+        for replica in host.node().map_or_default(|node| node.replicas.partitions.all()) {
             replicas.entry(replica.key).or_default().push((host.id, replica));
         }
     }
@@ -88,7 +88,7 @@ pub(super) fn find_corruption(cluster: &Cluster, image: &Image) -> Vec<Finding> 
     let mut committed = BTreeSet::new();
     let mut starts: BTreeMap<Partition, i64> = BTreeMap::new();
     for host in &cluster.hosts {
-        for replica in host.node().map(|node| node.replicas.partitions.all()).unwrap_or_default() {
+        for replica in host.node().map_or_default(|node| node.replicas.partitions.all()) {
             let Some(topic) = image.topics.by_id(replica.key.topic) else { continue };
             let partition = Partition::new(&topic.name, replica.key.partition);
             let high_watermark = replica.high_watermark();

@@ -33,6 +33,13 @@ impl SyncChecker {
     }
 }
 
+/// A broker replicates a lost tail again, so clients notice it only if no other replica is left.
+pub(super) fn find_lost_tail(host: &Host) -> Option<Finding> {
+    let node = host.node().filter(|_| !host.has_damaged_files && host.flipped.is_empty())?;
+    let key = node.replicas.partitions.lost_tails().pop()?;
+    Some((ViolationKind::LostTail, format!("{} lost synced records of {key}", host.id)))
+}
+
 #[cfg(test)]
 mod tests {
     use barnabas_wire::Uuid;
@@ -49,11 +56,4 @@ mod tests {
         let kind = syncs.leads(partition, 1, 9, 8).map(|(kind, _)| kind);
         assert_eq!(kind, Some(ViolationKind::CommittedUnsynced));
     }
-}
-
-/// A broker replicates a lost tail again, so clients notice it only if no other replica is left.
-pub(super) fn find_lost_tail(host: &Host) -> Option<Finding> {
-    let node = host.node().filter(|_| !host.has_damaged_files && host.flipped.is_empty())?;
-    let key = node.replicas.partitions.lost_tails().pop()?;
-    Some((ViolationKind::LostTail, format!("{} lost synced records of {key}", host.id)))
 }

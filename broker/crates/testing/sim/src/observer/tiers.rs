@@ -59,7 +59,7 @@ pub fn find_mismatch(cluster: &Cluster, bucket: &AuditedBucket) -> Option<Findin
     replicas(cluster).find_map(|(id, partition, replica)| {
         let mut remote = replica.log.start_offset()..replica.log.local_start_offset();
         let (manifest, lineage) = (manifest(bucket, &replica), lineage(&replica));
-        let segments = manifest.map(|it| it.segments_from(remote.start)).unwrap_or_default();
+        let segments = manifest.map_or_default(|it| it.segments_from(remote.start));
         if let Some(other) = segments.iter().find(|segment| !lineage.contains(segment)) {
             let text = format!("{partition} of {id} has {lineage:?}, the bucket {other:?}");
             return Some((ViolationKind::ReplicasDiffer, text));

@@ -304,7 +304,7 @@ impl<'a> Prelude<'a> {
 /// The metadata of a node; empty if it is down.
 fn image_of(cluster: &Cluster, id: i32) -> Arc<Image> {
     let node = cluster.hosts.iter().find(|host| host.id == id).and_then(Host::node);
-    node.map(|node| node.cluster.image.load_full()).unwrap_or_default()
+    node.map_or_default(|node| node.cluster.image.load_full())
 }
 
 fn state<'a>(image: &'a Image, partition: &Partition) -> Option<&'a PartitionImage> {

@@ -165,7 +165,7 @@ impl AuditedBucket {
         let mut copy = original.clone();
         copy.id.partition.topic_id = UNKNOWN_TOPIC;
         for (from, to) in keys_of(&original).into_iter().zip(keys_of(&copy)) {
-            let bytes = self.get(&from).map(|object| object.bytes).unwrap_or_default();
+            let bytes = self.get(&from).map_or_default(|object| object.bytes);
             let _ = self.put(&to, &bytes, Condition::None);
         }
         let (cluster_id, id) = (&original.id.cluster_id, copy.id.partition);
@@ -370,7 +370,7 @@ impl AuditedBucket {
             for log in topic.partitions.iter().filter(|log| log.stale_since_ms.is_some()) {
                 let partition = Partition::new(&topic.name, log.partition);
                 let before = previous.and_then(|it| it.partition(log.partition));
-                let (before, now) = (before.map(offsets).unwrap_or_default(), offsets(log));
+                let (before, now) = (before.map_or_default(offsets), offsets(log));
                 if now != before {
                     let text = format!("{partition} is stale with {now:?}, not {before:?}");
                     self.history.violation(ViolationKind::BackupIncomplete, text);

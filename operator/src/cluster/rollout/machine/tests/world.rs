@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::Rollout;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::super::*;
 use crate::cluster::rollout::record::{Directive, Request};
@@ -148,9 +148,8 @@ impl World {
     fn step(&mut self) {
         self.facts.now += 1;
         let (record, request) = (self.record(), self.facts.request.clone());
-        let directive = |record: &Option<Record>| {
-            record.as_ref().map(|it| it.directive(&request)).unwrap_or_default()
-        };
+        let directive =
+            |record: &Option<Record>| record.as_ref().map_or_default(|it| it.directive(&request));
         let before @ Directive { gate, restores } = directive(&record);
         let good = record.clone().filter(|_| restores);
         let desired = good.map_or(request.revision.clone(), |it| it.good.revision);

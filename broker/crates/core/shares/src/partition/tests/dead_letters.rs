@@ -12,7 +12,7 @@ fn holding(delivery_count: i16) -> Fixture {
 /// Archives the next dead letters and returns their offsets and causes.
 fn drain(fixture: &mut Fixture) -> Vec<(i64, DeadLetterCause)> {
     let next = fixture.partition.next_dead_letters(&fixture.limits);
-    let letters = next.map(|next| next.letters).unwrap_or_default();
+    let letters = next.map_or_default(|next| next.letters);
     fixture.partition.archive(&letters);
     letters.iter().map(|letter| (letter.offset, letter.cause)).collect()
 }

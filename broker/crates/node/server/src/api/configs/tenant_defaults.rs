@@ -72,7 +72,7 @@ fn violation(
     // The controller reports an existing or a missing topic.
     let partitions = created.xor(before.map(|it| it.partitions))?;
     let kept = before.filter(|_| !change.replaces_all);
-    let mut configs = kept.map(|it| it.configs.clone()).unwrap_or_default();
+    let mut configs = kept.map_or_default(|it| it.configs.clone());
     for &(name, op, value) in &change.edits {
         // The controller checks the result of appending to a list.
         match value.filter(|_| op == Some(AlterOp::Set)) {

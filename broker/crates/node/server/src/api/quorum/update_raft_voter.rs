@@ -39,9 +39,8 @@ pub(crate) async fn handle(
         Err(code) => return rejected(code),
     };
     let endpoint = leader_endpoint(&response.leadership, true);
-    let (host, port) = endpoint
-        .map(|(_, endpoint)| (endpoint.host.clone(), i32::from(endpoint.port)))
-        .unwrap_or_default();
+    let (host, port) =
+        endpoint.map_or_default(|(_, endpoint)| (endpoint.host.clone(), i32::from(endpoint.port)));
     UpdateRaftVoterResponse {
         throttle_time_ms: 0,
         error_code: response.error,

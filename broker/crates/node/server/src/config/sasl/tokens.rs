@@ -94,7 +94,7 @@ pub(super) fn token_source(settings: &Settings, to: &str) -> Result<TokenSource,
         );
         return Err(SettingsError::invalid(TOKEN_URL, reason));
     };
-    let options = module.map(|module| module.options).unwrap_or_default();
+    let options = module.map_or_default(|module| module.options);
     let endpoint = configs.token_endpoint(url, &options)?;
     Ok(TokenSource::Endpoint(Box::new(endpoint)))
 }
@@ -108,7 +108,7 @@ pub(in crate::config) fn issuer_trust(
 ) -> Result<(Option<TlsSettings>, IssuerPolicy), SettingsError> {
     let configs = Configs { settings, listener };
     let module = login_module(settings, listener, Mechanism::OauthBearer)?;
-    let options = module.map(|module| module.options).unwrap_or_default();
+    let options = module.map_or_default(|module| module.options);
     let tls = configs.tls(name, url, &options)?;
     let policy = configs.policy(tls.as_ref(), &options)?;
     Ok((tls, policy))
@@ -223,7 +223,7 @@ impl<'a> Configs<'a> {
             );
             return Err(SettingsError::invalid(KEYS_URL, reason));
         };
-        let options = module.map(|module| module.options).unwrap_or_default();
+        let options = module.map_or_default(|module| module.options);
         let tls = self.tls(KEYS_URL, &url, &options)?;
         let token_file = self.text("barnabas.sasl.oauthbearer.jwks.endpoint.token.file")?;
         let intervals = RefreshIntervals {

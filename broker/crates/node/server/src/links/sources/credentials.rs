@@ -118,7 +118,7 @@ impl Reader<'_> {
         let url = url.filter(|url| url.is_encrypted || url.is_local()).ok_or_else(|| {
             Invalid(format!("set {TOKEN_URL} to an https:// URL without a user or password"))
         })?;
-        let options = properties.login_module()?.map(|module| module.options).unwrap_or_default();
+        let options = properties.login_module()?.map_or_default(|module| module.options);
         let Some(client) = client_credentials(|name| properties.get(name), &options) else {
             return Err(Invalid(format!(
                 "set {CLIENT_ID} and {CLIENT_SECRET}, or clientId and clientSecret in {JAAS_CONFIG}"
@@ -141,7 +141,7 @@ impl Reader<'_> {
 fn check(properties: &ClientProperties) -> Result<()> {
     let has_any = |names: &[&str]| names.iter().any(|name| properties.get(name).is_some());
     let protocol = properties.protocol()?;
-    let options = properties.login_module()?.map(|module| module.options).unwrap_or_default();
+    let options = properties.login_module()?.map_or_default(|module| module.options);
     let problem = if !has_any(&["security.protocol"]) {
         "security.protocol is missing: set it to SASL_SSL, SSL, SASL_PLAINTEXT or PLAINTEXT"
     } else if has_any(&["config.providers"]) {

@@ -209,7 +209,7 @@ struct LocalSchemas<'a> {
 
 impl SchemaSource for LocalSchemas<'_> {
     fn image(&self) -> Arc<Image> {
-        self.ctx.node().schema_registry().map(SchemaRegistry::image).unwrap_or_default()
+        self.ctx.node().schema_registry().map_or_default(SchemaRegistry::image)
     }
 
     fn has_id(&self, subject: &str, id: SchemaId) -> bool {
