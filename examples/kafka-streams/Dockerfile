@@ -1,5 +1,5 @@
 # Run `mvn package` first.
-FROM docker.io/library/eclipse-temurin:17.0.15_6-jre
+FROM docker.io/library/eclipse-temurin:25-jre
 COPY target/lib /app/lib
 COPY target/order-counts.jar /app/
 USER 1000

@@ -1,6 +1,6 @@
 module barnabas/kubernetes
 
-go 1.24.0
+go 1.27.0
 
 godebug default=go1.24
 

@@ -4,7 +4,6 @@ use std::fs;
 use std::process::Command;
 
 use crate::error::{Context, Result};
-use crate::test_cluster::packages;
 use crate::{cache, pip, process, progress};
 
 const REQUIREMENT: &str = "checkov==3.4.5";
@@ -15,7 +14,6 @@ const REQUIREMENT: &str = "checkov==3.4.5";
 ///
 /// Fails if checkov is not in the cache and cannot be fetched.
 pub fn check() -> Result<Command> {
-    packages::ensure(&[("python3", "python3")])?;
     // Some packages are compiled for a specific Python version.
     let python = process::output(Command::new("python3").arg("--version"))?;
     let inputs = [REQUIREMENT.as_bytes(), python.as_bytes()];

@@ -14,6 +14,9 @@ use crate::{cache, ensure, npm, pip, process, progress};
 /// librdkafka needs OpenSSL for TLS and SCRAM.
 pub const OPENSSL: (&str, &str) = ("/usr/include/openssl/ssl.h", "libssl-dev");
 
+/// The Java tools. Debian's are too old to install on demand.
+pub const JAVA: &[(&str, &str)] = &[("javac", "JDK 25"), ("mvn", "Maven 3.10")];
+
 /// kcat, from Debian.
 pub fn kcat(sources: &Path) -> Result<Command> {
     packages::ensure(&[("kcat", "kcat")])?;
@@ -104,7 +107,7 @@ pub fn tiered_storage_plugin() -> Result<PathBuf> {
 }
 
 pub(crate) fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
-    packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(JAVA)?;
     let pom = crate::repository().join(pom);
     let content = fs::read(&pom).context(pom.display())?;
     let dir = cache::get_or_create("kafka", &[&content], |dir| {
@@ -120,7 +123,7 @@ pub(crate) fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
 ///
 /// Fails if Maven cannot fetch the dependencies.
 pub fn flink(sources: &Path, class: &str) -> Result<Command> {
-    packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(JAVA)?;
     let sources = sources.join("flink");
     let content = contents(&sources, &["Copy.java", "Count.java", "pom.xml"])?;
     let dir = cache::get_or_create("flink", &[&content], |dir| {
@@ -164,7 +167,7 @@ pub fn debezium_history(sources: &Path) -> Result<Command> {
 }
 
 fn java_application(sources: &Path, name: &str, class: &str) -> Result<Command> {
-    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(JAVA)?;
     let (sources, file) = (sources.join(name), format!("{class}.java"));
     let content = contents(&sources, &[&file, "pom.xml"])?;
     let dir = cache::get_or_create(name, &[&content], |dir| {
@@ -188,7 +191,7 @@ fn java_application(sources: &Path, name: &str, class: &str) -> Result<Command> 
 ///
 /// Fails if Maven cannot fetch them.
 pub fn testcontainers_libs() -> Result<PathBuf> {
-    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(JAVA)?;
     let pom = crate::repository().join("e2e/clients/testcontainers/pom.xml");
     let content = fs::read(&pom).context(pom.display())?;
     cache::get_or_create("testcontainers", &[&content], |dir| {
@@ -202,7 +205,7 @@ pub fn testcontainers_libs() -> Result<PathBuf> {
 ///
 /// Fails if Maven cannot fetch them.
 pub fn schema_libs() -> Result<PathBuf> {
-    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(JAVA)?;
     let pom = crate::repository().join("broker/crates/protocol/schema/tests/oracle/pom.xml");
     let content = fs::read(&pom).context(pom.display())?;
     cache::get_or_create("schema-oracles", &[&content], |dir| {

@@ -23,16 +23,12 @@ pub const KAFKA_IMAGE: &str = "localhost/kafka:4.3";
 
 const ARCHIVE: &str = "image.tar";
 
-const TOOLS: [(&str, &str); 3] =
-    [("jlink", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("busybox", "busybox-static")];
-
 /// Loads the images for Kafka Connect into every node. The first call on a host builds them.
 ///
 /// # Errors
 ///
 /// Fails if an image cannot be built or containerd rejects it.
 pub fn load_images(cluster: &LocalCluster) -> Result<()> {
-    packages::ensure(&TOOLS)?;
     cluster.load_archive(&archive("testkit/connect/worker", WORKER_IMAGE, assemble_worker)?)?;
     cluster.load_archive(&archive("examples/postgres-sink", JDBC_IMAGE, assemble_debezium)?)?;
     cluster.load_archive(&archive("testkit/connect/debezium", DEBEZIUM_IMAGE, assemble_debezium)?)
@@ -44,7 +40,6 @@ pub fn load_images(cluster: &LocalCluster) -> Result<()> {
 ///
 /// See [`load_images`].
 pub fn load_iceberg_image(cluster: &LocalCluster) -> Result<()> {
-    packages::ensure(&TOOLS)?;
     cluster.load_archive(&archive("examples/iceberg", ICEBERG_IMAGE, |sources, root| {
         clients::fetch(&sources.join("pom.xml"), &plugin_dir(root)?)
     })?)
@@ -56,7 +51,6 @@ pub fn load_iceberg_image(cluster: &LocalCluster) -> Result<()> {
 ///
 /// See [`load_images`].
 pub fn load_kafka_image(cluster: &LocalCluster) -> Result<()> {
-    packages::ensure(&TOOLS)?;
     cluster.load_archive(&archive("e2e/clients/kafka-previous", KAFKA_IMAGE, assemble_worker)?)
 }
 
@@ -66,6 +60,8 @@ fn archive(
     image: &str,
     assemble: fn(&Path, &Path) -> Result<()>,
 ) -> Result<PathBuf> {
+    process::require(clients::JAVA)?;
+    packages::ensure(&[("busybox", "busybox-static")])?;
     let name = format!("connect-{}", sources.rsplit('/').next().unwrap_or(sources));
     let sources = repository().join(sources);
     let mut inputs = image.as_bytes().to_vec();

@@ -106,7 +106,8 @@ impl Keycloak {
 
 /// Returns the cached distribution. It is already built, so servers do not write to it.
 fn distribution() -> Result<PathBuf> {
-    packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("curl", "curl")])?;
+    process::require(clients::JAVA)?;
+    packages::ensure(&[("curl", "curl")])?;
     let pom = repository().join(SOURCES).join("pom.xml");
     let content = fs::read(&pom).context(pom.display())?;
     cache::get_or_create("keycloak", &[content.as_slice(), DATABASE_OPTION.as_bytes()], |dir| {

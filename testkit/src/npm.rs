@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::error::Result;
-use crate::test_cluster::packages;
 use crate::{cache, process, progress};
 
 /// Returns the `node_modules` directory for the lock file in `sources`, cached as `name`.
@@ -14,7 +13,7 @@ use crate::{cache, process, progress};
 ///
 /// Fails if npm or a package cannot be installed.
 pub fn install(name: &str, sources: &Path) -> Result<PathBuf> {
-    packages::ensure(&[("node", "nodejs"), ("npm", "npm")])?;
+    process::require(&[("npm", "Node.js 26")])?;
     let manifest = fs::read(sources.join("package.json"))?;
     let lock = fs::read(sources.join("package-lock.json"))?;
     let dir = cache::get_or_create(name, &[&manifest, &lock], |dir| {

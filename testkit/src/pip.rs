@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::error::{Context, Result};
-use crate::test_cluster::packages;
-use crate::{cache, process, progress};
+use crate::{cache, process, progress, repository};
 
 /// Returns a directory for `PYTHONPATH` with the packages of a requirements file, cached as `name`.
 ///
@@ -14,9 +13,8 @@ use crate::{cache, process, progress};
 ///
 /// See [`install`].
 pub fn cached(name: &str, requirements: &Path) -> Result<PathBuf> {
-    packages::ensure(&[("python3", "python3")])?;
     let content = fs::read(requirements).context(requirements.display())?;
-    let version = process::output(Command::new("python3").arg("--version"))?;
+    let version = process::output(python_for(requirements)?.arg("--version"))?;
     // A virtual environment cannot be moved, so install into a plain directory.
     let dir = cache::get_or_create(name, &[&content, version.as_bytes()], |dir| {
         let step = format!("fetch Python packages ({name})");
@@ -29,17 +27,22 @@ pub fn cached(name: &str, requirements: &Path) -> Result<PathBuf> {
 ///
 /// # Errors
 ///
-/// Fails if pip or a package cannot be installed.
+/// Fails if Python is missing or a package cannot be installed.
 pub fn install(requirements: &Path, dir: &Path) -> Result<()> {
-    packages::ensure(&[("python3", "python3")])?;
-    if process::output(Command::new("python3").args(["-m", "pip", "--version"])).is_err() {
-        packages::ensure(&[("pip3", "python3-pip")])?;
-    }
-    let mut pip = Command::new("python3");
+    let mut pip = python_for(requirements)?;
     pip.args(["-m", "pip", "install", "-q", "--disable-pip-version-check"])
         .args(["--root-user-action", "ignore", "--target"])
         .arg(dir)
         .arg("-r")
         .arg(requirements);
     process::output(&mut pip).map(|_| ())
+}
+
+/// The Python of the `.python-version` that applies to the requirements.
+fn python_for(requirements: &Path) -> Result<Command> {
+    process::require(&[("python3", "Python 3.15")])?;
+    let dir = requirements.parent().filter(|dir| dir.starts_with(repository()));
+    let mut python = Command::new("python3");
+    python.current_dir(dir.unwrap_or(repository()));
+    Ok(python)
 }

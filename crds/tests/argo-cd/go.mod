@@ -1,6 +1,6 @@
 module barnabas/argo-cd
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/argoproj/argo-cd/v3 v3.2.12

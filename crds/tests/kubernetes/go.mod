@@ -1,6 +1,6 @@
 module barnabas/crds
 
-go 1.22.0
+go 1.27.0
 
 require (
 	k8s.io/apiextensions-apiserver v0.30.14

@@ -1,6 +1,6 @@
 module barnabas.dev/e2e/clients/schemas
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/confluentinc/confluent-kafka-go/v2 v2.14.1

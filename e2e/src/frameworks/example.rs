@@ -12,8 +12,7 @@ use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
-use barnabas_testkit::test_cluster::packages;
-use barnabas_testkit::{cache, ensure, fail, ports, process, progress};
+use barnabas_testkit::{cache, clients, ensure, fail, ports, process, progress};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use serde::Deserialize;
@@ -93,7 +92,7 @@ ssl.truststore.certificates={ca}
 
 /// Runs `mvn package` on a cached copy of the project, and returns the jar.
 pub(crate) fn build(project: &Project) -> Result<PathBuf> {
-    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    process::require(clients::JAVA)?;
     let root = barnabas_testkit::repository().join("examples").join(project.directory);
     let sources = project.sources.iter().map(|source| format!("src/main/{source}"));
     let files: Vec<String> = sources.chain(["pom.xml".to_owned()]).collect();

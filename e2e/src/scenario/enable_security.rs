@@ -9,8 +9,7 @@ use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::PLAINTEXT_NODES;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
-use barnabas_testkit::test_cluster::packages;
-use barnabas_testkit::{ensure, process};
+use barnabas_testkit::{clients, ensure, process};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
@@ -80,7 +79,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Checks that `keytool` finds the user's key in the PKCS#12 store.
 fn java_opens_store(user: &User<'_>) -> Result<()> {
-    packages::ensure(&[("keytool", "openjdk-17-jdk-headless")])?;
+    process::require(clients::JAVA)?;
     let mut keytool = Command::new("keytool");
     keytool.args(["-list", "-keystore"]).arg(user.files.path("user.p12"));
     keytool.arg("-storepass:file").arg(user.files.path("p12.password"));

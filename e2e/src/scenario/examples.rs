@@ -47,6 +47,6 @@ pub(super) fn python(fixture: &Fixture<'_>, dir: &str, script: &str) -> Result<C
     let sources = example_path(dir);
     let packages = pip::cached(dir, &sources.join("requirements.txt"))?;
     let mut python = fixture.local_cluster.command_in_namespace("python3");
-    python.arg(sources.join(script)).env("PYTHONPATH", packages);
+    python.current_dir(&sources).arg(sources.join(script)).env("PYTHONPATH", packages);
     Ok(python)
 }

@@ -4,7 +4,7 @@
 set -eu
 root=$1
 # What Kafka Connect, Jetty, Log4j and Debezium load.
-modules=java.se,jdk.crypto.ec,jdk.management,jdk.net,jdk.security.auth,jdk.unsupported,jdk.zipfs
+modules=java.se,jdk.management,jdk.net,jdk.security.auth,jdk.unsupported,jdk.zipfs
 # For the Prometheus JMX exporter.
 modules=$modules,jdk.httpserver
 

@@ -267,7 +267,6 @@ fn python() -> Result<Tally> {
 }
 
 fn site() -> Result<Tally> {
-    packages::ensure(&[("python3", "python3"), ("pip3", "python3-pip"), ("npm", "npm")])?;
     let script = barnabas_testkit::repository().join("hack/site/build.sh");
     run_quietly(Command::new(script).arg(artifacts::target().join("site")))?;
     Ok(Tally::ONE)
