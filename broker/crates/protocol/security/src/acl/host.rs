@@ -33,8 +33,10 @@ impl Host {
         let address = if address.contains(':') {
             ipv6_network(address)?.into()
         } else {
-            // Like Apache Kafka, `IpNet` accepts leading zeros in an IPv4 range.
-            text.parse::<IpNet>().ok()?.addr()
+            // Apache Kafka accepts leading zeros in an IPv4 range, up to three digits.
+            let is_short = address.split('.').all(|octet| octet.len() <= 3);
+            let range = format!("{}/{prefix_len}", unpadded(address));
+            range.parse::<IpNet>().ok().filter(|_| is_short)?.addr()
         };
         Self::range(address, prefix_len.parse().ok()?)
     }
@@ -55,9 +57,12 @@ pub fn is_range(host: &str) -> bool {
 /// does. A range that only one of the systems understands would disable its Deny in a migration.
 fn ipv6_network(text: &str) -> Option<Ipv6Addr> {
     let text = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
-    let groups = text.split('%').next()?.split_inclusive([':', '.']);
-    let address: Ipv6Addr = groups.map(without_padding).collect::<String>().parse().ok()?;
+    let address: Ipv6Addr = unpadded(text.split('%').next()?).parse().ok()?;
     address.to_ipv4_mapped().is_none().then_some(address)
+}
+
+fn unpadded(address: &str) -> String {
+    address.split_inclusive([':', '.']).map(without_padding).collect()
 }
 
 fn without_padding(mut group: &str) -> &str {

@@ -161,7 +161,8 @@ fn matches_cidr_ranges() {
         assert!(allow(&rules, inside, Operation::Read, "t"), "{host}");
         assert!(!allow(&rules, outside, Operation::Read, "t"), "{host}");
     }
-    for host in ["", "/", "10.0.*", "10.0/8", "10.0.0.0/", "10.0.0.0/33", "::/129", "::/1/1"] {
+    let ipv4 = ["10.0.*", "10.0/8", "10.0.0.0/", "10.0.0.0/33", "0010.0.0.0/8", "10.0.0.0/008"];
+    for host in ipv4.into_iter().chain(["", "/", "::/129", "::/1/1"]) {
         assert_eq!(Host::parse(host), None, "{host}");
     }
 }
