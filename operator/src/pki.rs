@@ -271,7 +271,7 @@ impl CaSet {
             now,
             signer.fields.not_after.min(now + self.lifetimes.certificate),
         );
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let certificate = params.signed_by(&key, &signer.issuer()?)?;
         let key = Secret::new(key.serialize_pem());
         Ok(Identity { certificate: certificate.pem(), key })
@@ -371,7 +371,7 @@ impl CaSet {
 
 impl Ca {
     fn new(name: &str, now: i64, validity: i64) -> Result<Self, Error> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let mut params = ca_params(name)?;
         set_validity(&mut params, now, now + validity);
         let certificate = params.self_signed(&key)?.pem();
@@ -392,6 +392,11 @@ impl Ca {
         let key = KeyPair::from_pem(key.reveal())?;
         Ok(Issuer::new(self.params()?, key))
     }
+}
+
+/// P-256 has faster handshakes than the library's default.
+fn new_key() -> Result<KeyPair, Error> {
+    Ok(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?)
 }
 
 fn ca_params(name: &str) -> Result<CertificateParams, Error> {
@@ -548,6 +553,15 @@ mod tests {
         let mut cas = CaSet::default();
         assert!(cas.renew("events-clients", START).unwrap());
         cas
+    }
+
+    #[test]
+    fn keys_are_p256() {
+        let cas = cas();
+        for key in [cas.keys(), cas.issue("user", &[], START).unwrap().key] {
+            let key = KeyPair::from_pem(key.reveal()).unwrap();
+            assert_eq!(key.algorithm(), &rcgen::PKCS_ECDSA_P256_SHA256);
+        }
     }
 
     #[test]

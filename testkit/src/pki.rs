@@ -45,7 +45,7 @@ impl Ca {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         params.distinguished_name.push(DnType::CommonName, "barnabas test bed");
-        let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+        let issuer = CertifiedIssuer::self_signed(params, new_key()?)?;
         fs::write(dir.join("ca.crt"), issuer.pem())?;
         fs::write(dir.join("ca.key"), issuer.key().serialize_pem())?;
         Ok(Self { issuer, dir: dir.to_owned() })
@@ -82,7 +82,7 @@ impl Ca {
     }
 
     fn sign(&self, subject: &Subject<'_>, params: &CertificateParams) -> Result<()> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let (certificate, key) = (params.signed_by(&key, &self.issuer)?.pem(), key.serialize_pem());
         let file = |extension: &str| self.dir.join(format!("{}.{extension}", subject.file));
         fs::write(file("pem"), format!("{key}{certificate}"))?;
@@ -90,6 +90,11 @@ impl Ca {
         fs::write(file("key"), key)?;
         Ok(())
     }
+}
+
+/// A key of the operator's type.
+pub(crate) fn new_key() -> Result<KeyPair> {
+    Ok(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?)
 }
 
 fn params(subject: &Subject<'_>) -> Result<CertificateParams> {
@@ -103,6 +108,7 @@ fn params(subject: &Subject<'_>) -> Result<CertificateParams> {
     if let Some(organization) = subject.organization {
         params.distinguished_name.push(DnType::OrganizationName, organization);
     }
+    params.use_authority_key_identifier_extension = true;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];

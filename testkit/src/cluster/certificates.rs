@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair,
-    SanType,
+    KeyUsagePurpose, SanType,
 };
 
 use crate::error::{Context, Result};
+use crate::pki::new_key;
 
 /// A test CA.
 pub struct Ca(CertifiedIssuer<'static, KeyPair>);
@@ -23,9 +24,11 @@ impl Ca {
     pub fn new() -> Result<Self> {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        // Python requires this, and the key identifier in the CA's certificates.
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         params.distinguished_name = DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, "authority");
-        Ok(Self(CertifiedIssuer::self_signed(params, KeyPair::generate()?)?))
+        Ok(Self(CertifiedIssuer::self_signed(params, new_key()?)?))
     }
 }
 
@@ -69,7 +72,8 @@ impl Certificates {
             params.subject_alt_names.push(SanType::IpAddress(Ipv4Addr::LOCALHOST.into()));
             params.distinguished_name = DistinguishedName::new();
             params.distinguished_name.push(DnType::CommonName, owner.as_str());
-            let key = KeyPair::generate()?;
+            params.use_authority_key_identifier_extension = true;
+            let key = new_key()?;
             let certificate = params.signed_by(&key, &ca.0)?;
             replace(&self.key_store(owner), &(key.serialize_pem() + &certificate.pem()))?;
         }
