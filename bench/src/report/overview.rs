@@ -81,7 +81,7 @@ const CHARTED: [Entry; 4] = [
     BACKLOG.entry(CPU, "CPU time per GB consumed"),
 ];
 
-const COMPARED: [Entry; 13] = [
+const COMPARED: [Entry; 15] = [
     SMALL.entry(CPU, "CPU time per GB produced"),
     SMALL.entry("produce p99", "Produce latency, p99"),
     RESTART.entry("clean shutdown", "Clean shutdown"),
@@ -91,6 +91,8 @@ const COMPARED: [Entry; 13] = [
     TRANSACTIONS.entry("commit p99 at the peak", "Commit latency, p99"),
     BACKLOG.entry("throughput", "Consumer throughput"),
     NO_REPLAY.entry("librdkafka produce p99", "Produce latency, p99"),
+    NO_REPLAY.entry("open-loop produce p99", "Produce latency of 12 producers, p99"),
+    NO_REPLAY.entry("open-loop produce p50", "Produce latency, median"),
     ONE_REPLAY.entry("librdkafka produce p99", "Produce latency, p99"),
     ONE_REPLAY.entry("open-loop produce p50", "Produce latency, median"),
     ONE_REPLAY.entry("replay", "Consumer throughput"),
@@ -147,7 +149,7 @@ pub(super) fn tables(reports: &[Report]) -> Result<[(&'static str, String); 4]> 
     let [baseline, synced, candidate] =
         [Side::Baseline, Side::Synced, Side::Candidate].map(|side| legend.name(side));
     let table = |first, lines: Vec<Line<'_>>| {
-        let cells = lines.iter().map(|line| line.cells(legend));
+        let cells = lines.iter().map(Line::cells);
         markdown::table([first, baseline, synced, candidate, "Note"], cells)
     };
     let disk = legend.environment.disk.as_ref();
@@ -234,17 +236,11 @@ struct Line<'a> {
 }
 
 impl Line<'_> {
-    /// Marks a comparison that is older than `legend`, the README's result.
-    fn cells(&self, legend: &Report) -> [String; 5] {
+    fn cells(&self) -> [String; 5] {
         let Self { label, unit, report, row } = self;
-        let is_older = legend.environment.disk.is_some() && report.environment.disk.is_none();
         let synced = report.synced_note(row);
-        let notes = [
-            report.caveat(row),
-            synced.as_deref(),
-            row.baseline_keeps_up().then_some("no lead"),
-            (is_older && row.is_compared()).then_some("without syncs"),
-        ];
+        let notes =
+            [report.caveat(row), synced.as_deref(), row.baseline_keeps_up().then_some("no lead")];
         let note = Vec::from_iter(notes.into_iter().flatten()).join(", ");
         let [baseline, synced, candidate] =
             [&row.baseline, &row.synced, &row.candidate].map(|values| amount(values, unit));

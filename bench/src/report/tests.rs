@@ -187,13 +187,11 @@ fn judges_synced_kafka_separately() {
 }
 
 #[test]
-fn overview_shows_cost_of_durability_and_marks_older_results() {
+fn overview_shows_cost_of_durability() {
     let mut reports = published();
     reports[0].rows.iter_mut().for_each(|row| row.synced.clone_from(&row.baseline));
     reports[0].environment.disk = Some(Disk { has_write_cache: true, flush_ms: 0.1 });
-    reports[2].environment.disk = None;
-    let [(_, comparison), .., (_, durability)] = overview::tables(&reports).unwrap();
-    assert!(comparison.contains("without syncs"), "{comparison}");
+    let [.., (_, durability)] = overview::tables(&reports).unwrap();
     assert!(durability.contains(SYNCED_KAFKA) && durability.contains("0.10 ms"), "{durability}");
     let summary = overview::summary(&reports, "", "").unwrap();
     assert!(summary.contains("messages=1") && summary.contains("not really flush"), "{summary}");
