@@ -79,10 +79,16 @@ impl Journal {
         self.position
     }
 
+    /// The size of the current file, or 0 without one.
+    #[must_use]
+    pub fn file_bytes(&self) -> u64 {
+        self.file.as_ref().map_or(0, |file| file.size)
+    }
+
     /// Whether [`Journal::add`] may be called for this entry.
     #[must_use]
     pub fn room_for(&self, partition: &TopicPartition, entry: &JournalEntry) -> Room {
-        let left = self.file.as_ref().map_or(0, |file| file.size - self.position);
+        let left = self.file_bytes() - self.position;
         if self.block.size_with(partition, entry.extent) <= left.min(BLOCK_BYTES_MAX) {
             Room::Now
         } else if self.block.is_empty() {

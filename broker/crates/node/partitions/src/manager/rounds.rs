@@ -242,7 +242,7 @@ impl Rounds {
     }
 
     fn prepare_file(&mut self, partitions: &Arc<Partitions>, dir: &Arc<LogDir>) {
-        let Some(task) = self.files.next_task() else { return };
+        let Some(task) = self.files.next_task(&self.journal) else { return };
         let (all, at) = (Arc::clone(partitions), Arc::clone(dir));
         let job = submit(dir, move || task.run(&all, &at));
         self.jobs.push(job.map(Finished::File).boxed());
