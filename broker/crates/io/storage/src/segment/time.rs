@@ -1,5 +1,6 @@
 //! Record lookup by timestamp.
 
+use std::cmp::Ordering;
 use std::ops::ControlFlow;
 
 use barnabas_bugs::Unpoisoned;
@@ -62,28 +63,37 @@ impl Segment {
         self.scan_largest(state.scan_from(&self.partition_dir, self, indexed), last)
     }
 
-    /// The maximum of `largest` and the batches from position `from` on.
+    /// The largest timestamp of the batches from position `from` on. They include the batch of the
+    /// index's `last` entry, so all batches are read if none confirms that entry.
     fn scan_largest(
         &self,
         from: u64,
-        mut largest: Option<TimeEntry>,
+        last: Option<TimeEntry>,
     ) -> Result<Option<TimeEntry>, IndexError> {
         if self.size() == 0 {
-            return Ok(largest);
+            return Ok(last);
         }
         let file = self.file()?;
         let mut walk = Walk::new(file.as_ref(), from, self.size());
-        loop {
+        let mut largest: Option<TimeEntry> = None;
+        let timestamp_of = |entry: Option<TimeEntry>| entry.map_or(-1, |entry| entry.timestamp);
+        let is_intact = loop {
             let header = match walk.next() {
                 Ok(Some(placed)) => placed.header,
+                Ok(None) => break true,
                 // Corruption is reported when the records are read.
-                Ok(None) | Err(WalkError::Invalid { .. }) => return Ok(largest),
+                Err(WalkError::Invalid { .. }) => break false,
                 Err(WalkError::Disk(error)) => return Err(error.into()),
             };
             let timestamp = header.max_timestamp;
-            if timestamp > largest.map_or(-1, |entry| entry.timestamp) {
+            if timestamp > timestamp_of(largest) {
                 largest = Some(TimeEntry { timestamp, offset: header.last_offset() });
             }
+        };
+        match timestamp_of(largest).cmp(&timestamp_of(last)) {
+            Ordering::Greater => Ok(largest),
+            Ordering::Less if is_intact => self.scan_largest(0, None),
+            _ => Ok(last),
         }
     }
 

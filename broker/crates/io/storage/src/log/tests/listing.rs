@@ -181,12 +181,16 @@ fn rebuilds_lost_or_damaged_transaction_index() {
 fn flipped_index_bit_changes_no_result() {
     let intact = filled();
     let expected = read_all(&open_sim(&intact, listed()), 0);
+    let expected_newest =
+        open_sim(&filled(), listed()).max_timestamp().unwrap().map(|it| it.offset);
     for suffix in ["index", "timeindex"] {
         let size = filled().metadata(&path(9, suffix)).unwrap().unwrap().size;
         for (position, bit) in (0..size).flat_map(|at| (0..8).map(move |bit| (at, bit))) {
             let disk = intact.restart(CrashKind::Kill, 0);
             disk.flip_bit(&path(9, suffix), position, bit);
             let log = open_sim(&disk, listed());
+            let newest = log.max_timestamp().unwrap().map(|it| it.offset);
+            assert_eq!(newest, expected_newest, "{suffix} {position} {bit}");
             for first in 3..6 {
                 let (offset, time) = (3 * first, 100 + 10 * first);
                 let context = format!("{suffix} {position} {bit} {offset}");
