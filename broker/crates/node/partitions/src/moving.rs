@@ -366,24 +366,26 @@ impl Move {
         log.exchange(copy);
         self.replica.leave_sync_queue();
         log.set_high_watermark(self.replica.core().high_watermark());
+        // A power loss must not bring the old log back once the new one has further records.
+        let retired = self.retire_old(copy, &source);
         drop(guard);
         // Complete the requests that were waiting for a sync of the old log.
         self.replica.synced(partitions.clock().monotonic_ms());
         drop((unsynced, self.replica.resume_syncs()));
         source.syncs.progress.notify_waiters();
-        self.remove_old(copy, &source);
-        Ok(Event::Replaced)
-    }
-
-    /// Removes the old log, which `copy` refers to after the exchange.
-    fn remove_old(&self, copy: &Log, source: &LogDir) {
-        let partition = self.replica.log.partition();
-        source.checkpoints.remove(partition);
-        let deleted = source.path.join(partition.deleted_directory(machine::random()));
-        if let Err(error) = copy.rename_dir(&deleted).and_then(|()| copy.delete()) {
+        if let Err(error) = retired.and_then(|()| copy.delete()) {
             tracing::error!(%error, "failed to remove the old log of a moved partition");
             source.handle_disk_error(&error);
         }
+        Ok(Event::Replaced)
+    }
+
+    /// Durably renames the old log, which `copy` refers to after the exchange, for its deletion.
+    fn retire_old(&self, copy: &Log, source: &LogDir) -> Result<(), DiskError> {
+        let partition = self.replica.log.partition();
+        source.checkpoints.remove(partition);
+        copy.rename_dir(&source.path.join(partition.deleted_directory(machine::random())))?;
+        source.disk.sync_dir(&source.path)
     }
 
     /// Durably renames the copy to the partition's directory name. A crash here leaves two logs,

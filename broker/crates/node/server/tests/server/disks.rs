@@ -371,6 +371,21 @@ async fn moves_replica_between_directories_during_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn power_loss_does_not_bring_back_the_source_of_a_move() {
+    let broker = DiskBroker::with_topic(2).await;
+    let replica = broker.in_dir("/a");
+    broker.produce(&replica).unwrap();
+    broker.disk.sync_all();
+    assert_eq!(broker.move_to(&replica, "/b"), Ok(()));
+    broker.until_moved(&replica, "/b").await;
+    let source = Path::new("/a").join(partition_of(&replica).directory());
+    for seed in 0..16 {
+        let disk = broker.disk.restart(CrashKind::Power, seed);
+        assert!(disk.metadata(&source).unwrap().is_none(), "seed {seed}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resumes_move_after_crash() {
     let broker = DiskBroker::with_topic(2).await;
     let replica = broker.in_dir("/a");
