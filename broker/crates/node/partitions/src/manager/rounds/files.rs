@@ -171,12 +171,16 @@ impl Checkpoint {
         partitions: &Partitions,
         dir: &Arc<LogDir>,
     ) -> Result<Option<Prepared>, LogError> {
-        // A checkpoint that has fallen this far behind catches up with one sync.
-        if dir.prefers_volume_sync(due.len()) {
+        let replicas = replicas_in(dir, &self.covered[due.clone()], partitions);
+        // A failed log cannot sync itself.
+        let needs_volume_sync =
+            replicas.iter().any(|it| it.log.has_failed()) && dir.disk.volume(&dir.path).syncs();
+        // A checkpoint that has fallen far behind catches up with one sync.
+        if needs_volume_sync || dir.prefers_volume_sync(due.len()) {
             dir.sync_volume()?;
             return self.finish(partitions, dir);
         }
-        for replica in replicas_in(dir, &self.covered[due.clone()], partitions) {
+        for replica in replicas {
             match replica.log.sync_records() {
                 Err(_) if replica.log.is_deleted() => {}
                 synced => synced?,
@@ -326,6 +330,14 @@ mod tests {
             driver.write_block();
             assert_eq!(driver.synced_logs(), blocks.div_ceil(2));
         }
+        assert!(driver.files.spare.is_some());
+    }
+
+    #[tokio::test]
+    async fn failed_log_does_not_block_checkpoint() {
+        let mut driver = Driver::with_checkpoint().await;
+        driver.replicas()[0].log.stop_for_bug("test");
+        driver.write_block();
         assert!(driver.files.spare.is_some());
     }
 
