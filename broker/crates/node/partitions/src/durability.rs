@@ -104,12 +104,15 @@ impl Replica {
         self.wait_until(|| self.log.durable_end() >= offset.min(self.log.end_offset())).await
     }
 
-    /// Whether this follower may send a fetch, which acknowledges its position.
+    /// Whether this follower may send a fetch, which acknowledges its position. A topic that opted
+    /// out waits only while the directory has too many unsynced bytes.
     #[must_use]
     pub fn is_durable_at(&self, position: &FetchPosition) -> bool {
         let has_records = self
             .inspect(|core| core.acknowledgeable_end() >= position.offset.min(core.end_offset()));
-        (has_records || is_seeded(Bug::FetchBeforeSync))
+        let is_held = self.dir.load().syncs.is_backlogged(false)
+            && self.log.durable_end() < position.offset.min(self.log.end_offset());
+        ((has_records && !is_held) || is_seeded(Bug::FetchBeforeSync))
             && self.has_durable_start(position.log_start_offset)
     }
 

@@ -2,6 +2,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_replication::{FetchPosition, LeaderEpoch};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
@@ -209,4 +210,26 @@ async fn holds_producers_back_until_backlog_is_synced() {
     assert!(replica.has_slow_disk() && turn.as_mut().now_or_never().is_none());
     drop(backlog);
     turn.await;
+}
+
+#[tokio::test]
+async fn follower_that_opted_out_waits_only_during_backlog() {
+    let (partitions, replica) = lead(&SimDisk::new(0), &[OPT_OUT]).await;
+    let syncs = Arc::clone(&replica.dir().syncs);
+    syncs.stop();
+    drop(syncs.running.lock().await);
+    let offset = produce(&partitions, &replica, 10).required_offset;
+    let position = FetchPosition {
+        leader_epoch: LeaderEpoch(0),
+        offset,
+        last_epoch: LeaderEpoch(0),
+        log_start_offset: 0,
+        high_watermark: 0,
+        cleaned_offset: 0,
+    };
+    assert!(replica.is_durable_at(&position));
+    syncs.add_bytes(65 << 20, true);
+    assert!(!replica.is_durable_at(&position));
+    replica.sync(partitions.clock().as_ref()).unwrap();
+    assert!(replica.is_durable_at(&position));
 }
