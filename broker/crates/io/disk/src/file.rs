@@ -47,6 +47,10 @@ pub trait DiskFile: Debug + Send + Sync {
     /// must not be synced again (the kernel marks the pages clean).
     fn sync(&self) -> Result<(), DiskError>;
 
+    /// Evicts the clean pages from `position` on. After a failed sync, even of another process,
+    /// they may hold bytes that never reached the disk.
+    fn drop_cache(&self, position: u64) -> Result<(), DiskError>;
+
     /// Reserves space beyond the end without changing the length, where the file system can.
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError>;
 

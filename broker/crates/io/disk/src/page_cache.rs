@@ -73,6 +73,15 @@ fn advise(file: &File, is_random: bool) {
     let _ = fadvise(file, 0, None, if is_random { Advice::Random } else { Advice::Normal });
 }
 
+/// Evicts the clean pages from `position` on.
+#[cfg(target_os = "linux")]
+pub(super) fn evict(file: &File, position: u64) -> io::Result<()> {
+    // The kernel keeps a folio that the range covers only in part.
+    const FOLIO_BYTES_MAX: u64 = 2 << 20;
+    let start = position - position % FOLIO_BYTES_MAX;
+    Ok(rustix::fs::fadvise(file, start, None, rustix::fs::Advice::DontNeed)?)
+}
+
 /// Reads from the page cache. Fails with `Unsupported` if the file system lacks `RWF_NOWAIT`.
 #[cfg(target_os = "linux")]
 fn read(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
@@ -96,6 +105,11 @@ pub(super) fn has_path(path: &Path) -> bool {
 
 #[cfg(not(target_os = "linux"))]
 fn advise(_: &File, _: bool) {}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn evict(_: &File, _: u64) -> io::Result<()> {
+    Ok(())
+}
 
 #[cfg(not(target_os = "linux"))]
 fn is_tmpfs(_: &File) -> bool {

@@ -274,6 +274,10 @@ impl DiskFile for RealFile {
         self.file.sync_data().map_err(|error| self.failed("sync", error))
     }
 
+    fn drop_cache(&self, position: u64) -> Result<(), DiskError> {
+        page_cache::evict(&self.file, position).map_err(|error| self.failed("evict", error))
+    }
+
     #[cfg(target_os = "linux")]
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError> {
         let flags = rustix::fs::FallocateFlags::KEEP_SIZE;

@@ -49,6 +49,11 @@ impl OldJournals {
                 Ok(_) => {}
             }
         }
+        match journals.store_verdict() {
+            // A full volume must still start. This process reports the verdict in any case.
+            Err(error) if error.is_full() && !error.is_sync() => {}
+            stored => stored?,
+        }
         if syncs_volume {
             volume.sync(dir)?;
         }

@@ -10,6 +10,8 @@ pub(super) struct Inode {
     content: Vec<u8>,
     durable: Vec<u8>,
     unsynced: Vec<FileChange>,
+    /// `content` has changes that are neither durable nor in `unsynced`.
+    has_unwritten_pages: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -49,6 +51,18 @@ impl Inode {
         }
     }
 
+    pub(super) fn fail_writeback(&mut self) {
+        self.unsynced.clear();
+        self.has_unwritten_pages = true;
+    }
+
+    pub(super) fn drop_cache(&mut self) {
+        if std::mem::take(&mut self.has_unwritten_pages) {
+            self.content.clone_from(&self.durable);
+            self.unsynced.iter().for_each(|change| change.apply(&mut self.content));
+        }
+    }
+
     pub(super) fn is_synced(&self) -> bool {
         self.unsynced.is_empty()
     }
@@ -71,7 +85,7 @@ impl Inode {
                 _ => change.tear(random).apply(&mut content),
             }
         }
-        Self { durable: content.clone(), content, unsynced: Vec::new() }
+        Self { durable: content.clone(), content, ..Self::default() }
     }
 }
 

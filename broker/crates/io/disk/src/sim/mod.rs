@@ -218,6 +218,18 @@ impl SimDisk {
         state.tree.inode_mut(inode).flip(position, bit);
     }
 
+    /// Keeps a file's unsynced changes readable, but never writes them, as Linux does after a
+    /// failed sync.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the file does not exist.
+    pub fn fail_writeback(&self, path: &Path) {
+        let mut state = self.state.lock().unpoisoned();
+        let inode = state.tree.file(path).unwrap_or_else(|| panic!("no file {}", path.display()));
+        state.tree.inode_mut(inode).fail_writeback();
+    }
+
     /// Makes all directory entries and files durable.
     pub fn sync_all(&self) {
         self.state.lock().unpoisoned().tree.sync(Path::new("/"));
@@ -506,6 +518,11 @@ impl DiskFile for SimFile {
             },
             |_| {},
         )
+    }
+
+    fn drop_cache(&self, _position: u64) -> Result<(), DiskError> {
+        self.disk.state.lock().unpoisoned().tree.inode_mut(self.inode).drop_cache();
+        Ok(())
     }
 
     fn allocate(&self, _position: u64, _len: u64) -> Result<(), DiskError> {

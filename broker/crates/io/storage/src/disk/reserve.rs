@@ -218,6 +218,10 @@ impl DiskFile for ReserveFile {
         Ok(())
     }
 
+    fn drop_cache(&self, position: u64) -> Result<(), DiskError> {
+        self.file.drop_cache(position)
+    }
+
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError> {
         self.file.allocate(position, len)
     }

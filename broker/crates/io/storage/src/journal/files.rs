@@ -11,6 +11,8 @@ use crate::disk::{DIRECT_ALIGNMENT, Disk, DiskError, DiskFile, OpenMode, write_a
 
 const PREFIX: &str = ".barnabas-journal-";
 const BOUNDS: &str = "bounds";
+/// An empty file, which records that a replay found the journal incomplete.
+pub(super) const INCOMPLETE: &str = "incomplete";
 /// The sequence number of the block in the bounds file.
 pub(super) const BOUNDS_SEQUENCE: u64 = 0;
 const ZEROS_BYTES: usize = 256 << 10;
@@ -80,7 +82,7 @@ impl JournalFiles {
         entries.iter().try_for_each(|entry| self.disk.remove_file(&self.dir.join(&entry.name)))
     }
 
-    fn path(&self, part: &str) -> PathBuf {
+    pub(super) fn path(&self, part: &str) -> PathBuf {
         self.dir.join(format!("{PREFIX}{:016x}-{part}", self.generation))
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::block::{Block, Bounds, Extent};
-use super::files::{BOUNDS_SEQUENCE, JournalFiles, generation_of};
+use super::files::{BOUNDS_SEQUENCE, INCOMPLETE, JournalFiles, generation_of};
 use crate::directory::TopicPartition;
 use crate::disk::{DIRECT_ALIGNMENT, Disk, DiskError, DiskFile, OpenMode, read_full};
 use crate::file_names::{Stage, Suffix, file_name, parse_file_name};
@@ -100,6 +100,21 @@ impl Replayed {
         self.is_complete
     }
 
+    /// Makes an incomplete replay known to later processes. Call it before any log is opened, which
+    /// replaces a missing marker and so removes the evidence.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn store_verdict(&self) -> Result<(), DiskError> {
+        let Some(generation) = self.generations.last().filter(|_| !self.is_complete) else {
+            return Ok(());
+        };
+        let files = JournalFiles::new(Arc::clone(&self.disk), &self.dir, *generation);
+        self.disk.open(&files.path(INCOMPLETE), OpenMode::Create)?;
+        self.disk.sync_dir(&self.dir)
+    }
+
     /// Replays a partition's entries unless that is done, and returns its bounds. `synced` is its
     /// checkpointed recovery point. Unless `must_sync`, the caller syncs the volume.
     ///
@@ -164,6 +179,7 @@ impl Replayed {
 
     fn read_generation(&mut self, generation: u64, names: &[&str]) -> Result<(), DiskError> {
         let (mut blocks, mut needed_from) = (BTreeMap::new(), BOUNDS_SEQUENCE + 1);
+        self.is_complete &= !names.iter().any(|name| name.ends_with(INCOMPLETE));
         // A staged bounds file does not count before it is renamed.
         for name in names.iter().filter(|name| !name.ends_with(".tmp")) {
             let file = self.disk.open(&self.dir.join(name), OpenMode::Read)?;

@@ -47,6 +47,7 @@ fn read_journals(disk: &SimDisk) -> Replayed {
 fn recover(disk: &SimDisk) -> (Log, bool) {
     let mut replayed = read_journals(disk);
     let bounds = replayed.replay(&partition(), 0, true).unwrap();
+    replayed.store_verdict().unwrap();
     let scanned = crate::ScannedDir::list(disk, &options(None).dir, None).ok();
     let options = options(scanned.and_then(|scanned| scanned.matching(bounds)));
     (Log::open(&(Arc::new(disk.clone()) as _), options).unwrap(), replayed.is_complete())
@@ -181,8 +182,21 @@ fn entries_are_stale_once_other_software_has_opened_log() {
     let disk = disk.restart(CrashKind::Kill, 0);
     let other = OpenOptions { marker: None, ..options(None) };
     Log::open(&(Arc::new(disk.clone()) as _), other).unwrap().truncate_to(1, 0).unwrap();
-    let (log, is_complete) = recover(&disk.restart(CrashKind::Power, 0));
+    let disk = disk.restart(CrashKind::Power, 0);
+    let (log, is_complete) = recover(&disk);
     assert_eq!((content(&log), is_complete), (vec![(0, 0)], false));
+    assert!(!recover(&disk.restart(CrashKind::Kill, 0)).1, "the new marker hides the verdict");
+}
+
+#[test]
+fn recovery_drops_records_that_a_failed_sync_left_in_the_page_cache() {
+    let disk = SimDisk::new(0);
+    let mut broker = with_entries(&disk);
+    broker.log.sync_records().unwrap();
+    broker.append(3).unwrap();
+    disk.fail_writeback(&options(None).dir.join(format!("{:020}.log", 0)));
+    let (log, _) = recover(&disk.restart(CrashKind::Kill, 0));
+    assert_eq!(content(&log), [(0, 0), (1, 1), (2, 2)]);
 }
 
 #[test]

@@ -25,7 +25,7 @@ pub struct OpenOptions {
     pub marker: Option<Marker>,
     /// From the log-start checkpoint, else 0. The segment list overrides it.
     pub log_start_offset: i64,
-    /// From the journal. Ignored unless the log has their marker.
+    /// From the journal, if [`ScannedDir::matching`](crate::ScannedDir::matching) accepts them.
     pub journaled: Option<Bounds>,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,

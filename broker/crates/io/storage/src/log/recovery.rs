@@ -190,6 +190,7 @@ impl<'a> Recovery<'a> {
                 .recover(
                     recover_from,
                     self.required_end(),
+                    self.options.journaled.map_or(0, |bounds| bounds.end),
                     &self.options.config,
                     &mut |_, placed| {
                         let epoch = placed.header.partition_leader_epoch;

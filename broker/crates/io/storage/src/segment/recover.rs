@@ -44,11 +44,13 @@ impl Segment {
     /// incomplete or invalid batch.
     ///
     /// Data below the recovery point is trusted, so that a bad sector is never mistaken for a torn
-    /// tail. Nothing is truncated below `required_end`.
+    /// tail. Nothing is truncated below `required_end`. From `durable_end` on, the page cache is
+    /// not trusted, because the previous process may have ended with a failed sync.
     pub(crate) fn recover(
         &self,
         recovery_point: i64,
         required_end: i64,
+        durable_end: i64,
         config: &LogConfig,
         visitor: &mut Visitor<'_>,
     ) -> Result<Recovered, RecoverError> {
@@ -60,7 +62,12 @@ impl Segment {
         let (mut next, index_interval) = (self.base, config.index_interval_bytes);
         // Where the last batch was expected to start.
         let mut before = next;
+        let mut is_evicted = false;
         loop {
+            if !is_evicted && next >= durable_end && position < file_size {
+                file.drop_cache(position).map_err(WalkError::from)?;
+                is_evicted = true;
+            }
             let step = self.check_next(file.as_ref(), position, next, recovery_point, config);
             match step {
                 Ok(Some(placed)) => {

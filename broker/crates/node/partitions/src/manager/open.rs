@@ -526,8 +526,8 @@ fn recover(
         check_loss_allowed(job, Loss::LastSegment(base))?;
     }
     let listed = found.map_or(0, ScannedDir::synced_offset);
-    let journaled = found.and_then(|it| it.matching(options.journaled)).map_or(0, |it| it.end);
-    let durable = checkpointed.max(listed).max(journaled);
+    let journaled = found.and_then(|it| it.matching(options.journaled));
+    let durable = checkpointed.max(listed).max(journaled.map_or(0, |it| it.end));
     // A crash between a truncation and its checkpoint looks like a loss. It happens to followers
     // only, which lose nothing by being reported.
     let loss = |end| {
@@ -546,7 +546,7 @@ fn recover(
     let needs_checkpoint =
         !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
     let recovery_point = options.recovery_point.max(listed);
-    let options = OpenOptions { required_end, ..options };
+    let options = OpenOptions { journaled, required_end, ..options };
     let opened = match found {
         Some(scanned) => Log::open_scanned(&job.dir.disk, options, scanned),
         None => Log::open(&job.dir.disk, options),

@@ -110,6 +110,9 @@ impl DiskFile for StalledFile {
         self.run_hook("sync");
         self.file.sync()
     }
+    fn drop_cache(&self, position: u64) -> Result<(), DiskError> {
+        self.file.drop_cache(position)
+    }
     fn allocate(&self, position: u64, len: u64) -> Result<(), DiskError> {
         self.file.allocate(position, len)
     }
