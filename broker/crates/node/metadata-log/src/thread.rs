@@ -303,7 +303,6 @@ impl ThreadState {
                 Some(end) => end_offset = end,
                 None => return Ok(()),
             }
-            self.driver.sync_schedule.awaited();
         }
         let result = ControllerReply { response: outcome.response, end_offset };
         let high_watermark = self.driver.raft.high_watermark().unwrap_or(-1);
@@ -325,7 +324,12 @@ impl ThreadState {
         loop {
             let rest = records.split_off(records.len().min(RECORDS_PER_BATCH_MAX));
             let unclean = unclean_elections(&records);
+            let is_change = !matches!(records[..], [MetadataRecord::NoOp(_)]);
             let end = self.driver.propose(self.epoch, records, version)?;
+            if let Some(end) = end.filter(|_| is_change) {
+                self.deferred.changed(end);
+                self.driver.sync_schedule.awaited();
+            }
             if end.is_none() {
                 // This node resigned. The controller has already applied the unwritten records and
                 // would report success on a retry, so discard it.
@@ -414,9 +418,6 @@ impl ThreadState {
             match controller.tick(now_ms) {
                 Ok(batches) => {
                     for records in batches {
-                        if !matches!(records[..], [MetadataRecord::NoOp(_)]) {
-                            self.driver.sync_schedule.awaited();
-                        }
                         self.propose(records)?;
                     }
                 }
