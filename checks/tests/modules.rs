@@ -32,6 +32,15 @@ fn modules_have_no_cycles() {
 }
 
 #[test]
+fn cli_commands_do_not_import_each_other() {
+    let (_, root) = crate_roots().into_iter().find(|(name, _)| name == "barnabas_cli").unwrap();
+    let cli = Crate::read(&root);
+    let commands = ["commands".to_owned()];
+    assert!(cli.modules.contains_key(&commands[..]));
+    assert_eq!(cli.uses().get(&commands[..]), None, "move what they share out of commands/");
+}
+
+#[test]
 fn detects_cycles_in_all_reference_forms() {
     let (none, both) = ("", "a -> b -> a, because of a.rs:1, b.rs:1");
     assert_eq!(cycles("use crate::{b::B, c};", "use crate::Deep; use std::a::A;"), none);

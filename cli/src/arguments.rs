@@ -1,38 +1,42 @@
 //! Top-level commands and global flags.
 
+pub(crate) mod completion;
+pub(crate) mod tips;
+
 use clap::{Parser, Subcommand, ValueEnum};
 
-use crate::acl::AclCommand;
-use crate::backup::BackupCommand;
-use crate::bench::BenchCommand;
-use crate::config::ConfigCommand;
+use crate::commands::acl::AclCommand;
+use crate::commands::adopt::Adopt;
+use crate::commands::backup::BackupCommand;
+use crate::commands::bench::BenchCommand;
+use crate::commands::config::ConfigCommand;
+use crate::commands::connector::ConnectorCommand;
+use crate::commands::consume::Consume;
+use crate::commands::feature::FeatureCommand;
+use crate::commands::forward::Forward;
+use crate::commands::group::GroupCommand;
+use crate::commands::import_kafka::ImportKafka;
+use crate::commands::import_strimzi::ImportStrimzi;
+use crate::commands::link::LinkCommand;
+use crate::commands::mirror::MirrorCommand;
+use crate::commands::nodes::{Drain, Restart, Uncordon};
+use crate::commands::partition::PartitionCommand;
+use crate::commands::plan::{Approve, Plan};
+use crate::commands::produce::Produce;
+use crate::commands::quota::QuotaCommand;
+use crate::commands::rebalance::Rebalance;
+use crate::commands::report::ReportArguments;
+use crate::commands::schema::SchemaCommand;
+use crate::commands::status::Status;
+use crate::commands::tenant::TenantCommand;
+use crate::commands::top::TopCommand;
+use crate::commands::topic::TopicCommand;
+use crate::commands::transaction::TransactionCommand;
+use crate::commands::ui::Ui;
+use crate::commands::user::UserCommand;
+use crate::commands::why::Why;
 use crate::connection::ConnectionArguments;
-use crate::connector::ConnectorCommand;
-use crate::consume::Consume;
-use crate::feature::FeatureCommand;
-use crate::forward::Forward;
-use crate::group::GroupCommand;
-use crate::import::ImportKafka;
-use crate::link::LinkCommand;
-use crate::mirror::MirrorCommand;
-use crate::nodes::{Drain, Restart, Uncordon};
 use crate::output::Format;
-use crate::partition::PartitionCommand;
-use crate::plan::{Approve, Plan};
-use crate::produce::Produce;
-use crate::quota::QuotaCommand;
-use crate::rebalance::Rebalance;
-use crate::report::ReportArguments;
-use crate::schema::SchemaCommand;
-use crate::status::Status;
-use crate::strimzi::{Adopt, ImportStrimzi};
-use crate::tenant::TenantCommand;
-use crate::top::TopCommand;
-use crate::topic::TopicCommand;
-use crate::transaction::TransactionCommand;
-use crate::ui::Ui;
-use crate::user::UserCommand;
-use crate::why::Why;
 
 /// Manage topics, records, schemas, groups, configs, ACLs and users of any Kafka cluster.
 ///

@@ -2,6 +2,7 @@
 
 mod configs;
 pub(crate) mod health;
+pub(crate) mod position;
 mod sizes;
 
 use std::ops::Deref;
@@ -20,6 +21,11 @@ use crate::text::print_note;
 
 /// The broker-side timeout of requests that change the cluster, in milliseconds.
 pub(crate) const OPERATION_TIMEOUT_MS: i32 = 20_000;
+/// Maximum batch size, below the broker's 1 MiB default. A larger record is sent alone, and a
+/// partial batch is sent as soon as no more input is ready.
+pub(crate) const BATCH_BYTES: usize = 512 << 10;
+/// `acks=all`.
+pub(crate) const ACKS_ALL: i16 = -1;
 
 /// A [`Client`], extended with the queries that only the CLI needs.
 pub(crate) struct Cluster(Box<Client>);
@@ -43,6 +49,11 @@ impl Cluster {
     pub(crate) async fn id(&self) -> Result<String> {
         let id = self.admin(cluster::metadata_request(Some(&[]))).await?.cluster_id;
         id.ok_or_else(|| Error::Failed("the broker reports no cluster ID".to_owned()))
+    }
+
+    /// Returns the finalized level of a feature, or 0 if it is disabled or unknown.
+    pub(crate) async fn feature_level(&self, name: &str) -> Result<i16> {
+        Ok(cluster::finalized_level(&self.api_versions().await?, name))
     }
 
     /// Creates a fetcher that reports skipped offsets on standard error.

@@ -1,5 +1,7 @@
 //! Resolves connection settings from flags, environment variables and profiles.
 
+pub(crate) mod sides;
+
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,8 +13,8 @@ use clap::{Args, Command, FromArgMatches};
 
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
+use crate::kubernetes::manifest::ManifestCluster;
 use crate::kubernetes::{KubernetesArguments, ResolvedConnection};
-use crate::manifest::ManifestCluster;
 use crate::properties::Properties;
 use crate::registry::{Endpoint, URL};
 use crate::text::print_note;

@@ -1,15 +1,18 @@
 //! CLI errors, hints and exit codes.
 
+pub(crate) mod advice;
+
 use std::io;
 
 use barnabas_client::PeerError;
-pub(crate) use barnabas_client::cluster::Rejection;
 use barnabas_client::cluster::{ClientError, ConnectionError};
 use barnabas_registry_client::{RegistryError, StatusCode};
 use barnabas_wire::ErrorCode;
 
-use crate::advice::Cause;
+use crate::error::advice::Cause;
 use crate::text::printable;
+
+pub(crate) use barnabas_client::cluster::Rejection;
 
 /// An `error_code` of the schema registry.
 pub(crate) const INVALID_SCHEMA: u32 = 42201;

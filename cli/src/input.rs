@@ -1,4 +1,11 @@
-//! Reads the file of a `--file` option.
+//! What the user passes to a command: files, option values and signals.
+
+pub(crate) mod assignment;
+pub(crate) mod documents;
+pub(crate) mod duration;
+pub(crate) mod interrupt;
+pub(crate) mod rate;
+pub(crate) mod suggestion;
 
 use std::fs::File;
 use std::io::{self, Read};

@@ -4,7 +4,9 @@
 //! The names match the certificates and need no DNS resolution.
 
 mod connect;
+pub(crate) mod connectors;
 mod edit;
+pub(crate) mod manifest;
 mod mirror;
 #[cfg(test)]
 pub(crate) mod mock;
@@ -16,6 +18,7 @@ mod resource;
 mod secret;
 mod server;
 mod services;
+pub(crate) mod status;
 mod tunnel;
 
 pub(crate) use connect::ConnectResources;
@@ -49,7 +52,7 @@ use self::resource::{
 };
 use self::server::Server;
 use crate::error::{Error, Result};
-use crate::manifest::ManifestCluster;
+use crate::kubernetes::manifest::ManifestCluster;
 use crate::properties::Properties;
 use crate::text::print_note;
 

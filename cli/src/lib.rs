@@ -8,78 +8,33 @@
 //! on demand. The Kubernetes client is limited to reads, annotations, logs and port-forwards,
 //! without watches or CRD schemas.
 //!
-//! * `connection`, `properties`: connection settings from Java client properties;
-//! * `settings`: converts those properties for other client libraries;
-//! * `kubernetes`: cluster discovery and port-forwarding;
-//! * `cluster`: CLI extensions to `barnabas-client`;
-//! * `registry`: schema registry credentials, failover and the schema cache;
-//! * `manifest`: generates custom resources for `--yaml`;
-//! * `strimzi`: converts Strimzi resources, and adopts their clusters;
+//! Each module depends only on those below it:
+//!
 //! * `kafka_tools`: stands in for Apache Kafka's tools in the drop-in image;
-//! * `reassignment`: runs replica moves and their throttles;
-//! * `undo`: the commands that revert a change;
-//! * `forward`: a local proxy for other clients;
-//! * one module per command, which sends requests and builds a report;
-//! * `output`, `text`, `yaml`: table, JSON and YAML output. Names and records are untrusted and are
-//!   escaped for the terminal.
+//! * `arguments`: the command line and its completion;
+//! * `commands`: one module per command, none of which imports another;
+//! * `admin`, `verification`, `strimzi`: operations that commands share;
+//! * `connection`, `kubernetes`, `registry`, `cluster`, `properties`: access to clusters;
+//! * `input`, `envelope`: option values, files and the JSON format of records;
+//! * `output`, `error`, `yaml`, `text`: reports and messages. Names and records are untrusted and
+//!   are escaped for the terminal.
 
-mod acl;
-mod advice;
+mod admin;
 mod arguments;
-mod assignment;
-mod backup;
-mod bench;
-mod changes;
 mod cluster;
-mod completion;
-mod conditions;
-mod config;
+mod commands;
 mod connection;
-mod connector;
-mod consume;
-mod documents;
 mod envelope;
 mod error;
-mod feature;
-mod forward;
-mod group;
-mod import;
 mod input;
-mod interrupt;
 mod kafka_tools;
 mod kubernetes;
-mod link;
-mod manifest;
-mod mirror;
-mod nodes;
 mod output;
-mod partition;
-mod plan;
-mod position;
-mod produce;
 mod properties;
-mod quota;
-mod rate;
-mod reassignment;
-mod rebalance;
 mod registry;
-mod report;
-mod schema;
-mod settings;
-mod status;
 mod strimzi;
-mod suggestion;
-mod tenant;
 mod text;
-mod tips;
-mod top;
-mod topic;
-mod transaction;
-mod ui;
-mod undo;
-mod user;
-mod watch;
-mod why;
+mod verification;
 mod yaml;
 
 use std::io::ErrorKind;
@@ -91,11 +46,16 @@ use futures::future::LocalBoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use serde_json::json;
 
-use arguments::{Arguments, Command};
-use completion::{Names, command_line, complete, filter_candidates, script};
+use arguments::completion::{Names, command_line, complete, filter_candidates, script};
+use arguments::{Arguments, Command, tips};
+use commands::topic::TopicCommand;
+use commands::{
+    acl, adopt, backup, bench, config, connector, consume, feature, forward, group, import_kafka,
+    import_strimzi, link, mirror, nodes, partition, plan, produce, quota, rebalance, report,
+    schema, status, tenant, top, topic, transaction, ui, user, why,
+};
 use error::{Error, Result};
 use output::{Format, Report, Table};
-use topic::TopicCommand;
 
 /// Timeout for fetching names during shell completion.
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -226,12 +186,12 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Plan(command) => Box::pin(plan::run(&arguments.connection, command)).await,
         Command::Approve(command) => Box::pin(plan::approve(&arguments.connection, command)).await,
         Command::ImportKafka(it) => {
-            Box::pin(import::run(&arguments.connection, it, arguments.output)).await
+            Box::pin(import_kafka::run(&arguments.connection, it, arguments.output)).await
         }
         Command::ImportStrimzi(import) => {
-            Box::pin(strimzi::run(&arguments.connection, import)).await
+            Box::pin(import_strimzi::run(&arguments.connection, import)).await
         }
-        Command::Adopt(command) => Box::pin(strimzi::adopt(&arguments.connection, command)).await,
+        Command::Adopt(command) => Box::pin(adopt::run(&arguments.connection, command)).await,
         Command::Completion { shell } => Ok(Report::default().with_text(script(*shell).to_owned())),
         Command::Version => Ok(version()),
         Command::Complete { words } => Ok(Box::pin(completions(words)).await),
@@ -269,7 +229,7 @@ async fn fetch_names(words: &[String], names: Names) -> Result<Vec<String>> {
             Ok(cluster.tenants().await?.iter().map(|it| it.name.to_string()).collect())
         }
         Names::Links => Ok(cluster.links().await?.into_iter().map(|it| it.name).collect()),
-        Names::Groups => Ok(group::list_all(&cluster).await?.into_keys().collect()),
+        Names::Groups => Ok(admin::groups::list_all(&cluster).await?.into_keys().collect()),
     }
 }
 

@@ -1,5 +1,10 @@
 //! Renders command results as tables, JSON or YAML.
 
+pub(crate) mod changes;
+pub(crate) mod progress;
+pub(crate) mod undo;
+pub(crate) mod watch;
+
 use std::cmp::Reverse;
 use std::fmt::Write;
 
@@ -7,8 +12,8 @@ use clap::ValueEnum;
 use serde_json::{Map, Value};
 
 use crate::error::Error;
+use crate::output::undo::Undo;
 use crate::text::{printable, printable_json};
-use crate::undo::Undo;
 use crate::yaml;
 
 /// The output format.

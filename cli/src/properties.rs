@@ -1,6 +1,7 @@
 //! Connection settings in the Java client's properties format.
 
 mod file;
+pub(crate) mod settings;
 mod stores;
 
 pub(crate) use barnabas_client_config::{TOKEN_URL, content};

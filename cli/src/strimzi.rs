@@ -1,5 +1,4 @@
-//! `barnabas import-strimzi`: converts Strimzi resources from a namespace or from files to Barnabas
-//! resources. Read-only.
+//! Converts Strimzi resources to Barnabas resources.
 //!
 //! Each converted field is removed from its [`object::Object`]. The remaining fields are reported
 //! with hints from `advice`, so that no field is dropped silently, including fields of future
@@ -8,15 +7,14 @@
 //! The output must pass admission and must not widen access: if the cluster used authorization,
 //! unauthenticated listeners get authentication.
 
-mod adopt;
 mod advice;
-mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod configs;
 mod connect;
 mod external;
-mod link;
+pub(crate) mod link;
 mod listeners;
-mod live;
+pub(crate) mod live;
 mod metadata;
 pub(crate) mod names;
 mod numbers;
@@ -26,24 +24,17 @@ mod per_broker;
 mod pools;
 mod selectors;
 mod tiered_storage;
-mod topic;
-mod user;
+pub(crate) mod topic;
+pub(crate) mod user;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
-use clap::Args;
 use serde_json::Value;
 
-pub(crate) use self::adopt::{Adopt, run as adopt};
 use self::connect::{Surroundings, UserAccess};
 use self::names::cluster_name;
 use self::object::{Mode, Notes, Object};
-use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
-use crate::kubernetes::KubernetesArguments;
-use crate::output::Report;
-use crate::{documents, yaml};
 
 const GROUP: &str = "kafka.strimzi.io/";
 /// API group of Strimzi's internal resources, such as StrimziPodSets, which `kubectl get strimzi`
@@ -53,80 +44,18 @@ const INTERNAL: &str = "core.strimzi.io/";
 /// super users.
 const WITHOUT_KAFKA: &str = "left out: its Kafka is not in the input";
 
-#[derive(Debug, Args)]
-pub(crate) struct ImportStrimzi {
-    /// YAML or JSON files with Strimzi resources, or - for standard input. By default, resources
-    /// are read from the namespace selected by -n and --context.
-    #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
-    files: Vec<PathBuf>,
-    /// Also print a KafkaClusterLink that copies all topics and groups at the same offsets, and
-    /// enable `extensions` in the KafkaCluster.
-    #[arg(long)]
-    link: bool,
-    /// Namespace in the link's source address (default: that of the Kafka resource).
-    #[arg(long, value_name = "NAME", requires = "link")]
-    source_namespace: Option<String>,
-    /// Keep SCRAM listeners without TLS as they are. By default they get TLS.
-    #[arg(long)]
-    allow_plaintext: bool,
-}
-
 /// The converted resources, with notes and errors for the user.
 #[derive(Default)]
-struct Conversion {
-    resources: Vec<Value>,
-    notes: Notes,
-    failures: Vec<Error>,
+pub(crate) struct Conversion {
+    pub resources: Vec<Value>,
+    pub notes: Notes,
+    pub failures: Vec<Error>,
 }
 
-pub(crate) async fn run(
-    connection: &ConnectionArguments,
-    import: &ImportStrimzi,
-) -> Result<Report> {
-    let all = if import.files.is_empty() {
-        read_namespace(connection.kubernetes()?).await?
-    } else {
-        read_files(connection, &import.files)?
-    };
-    let kafkas = all.iter().filter(|it| it["kind"] == "Kafka").cloned().map(Object::read);
-    let kafkas: Vec<Object> = kafkas.filter(is_convertible).collect();
-    if import.link && kafkas.is_empty() {
-        return Err(Error::Usage("--link requires a Kafka resource in the input".to_owned()));
-    }
-    let mode = if import.allow_plaintext { Mode::CopyWithPlaintext } else { Mode::Copy };
-    let mut conversion = convert_as(all, mode)?;
-    for kafka in kafkas.iter().filter(|_| import.link) {
-        conversion.add_link(kafka, import.source_namespace.as_deref());
-    }
-    if conversion.resources.is_empty() && conversion.failures.is_empty() {
-        let text = "no Strimzi resource to convert: select a namespace with -n, or files with -f";
-        conversion.failures.push(Error::NotFound(text.to_owned()));
-    }
-    let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
-    let mut report = Report::default().with_text(texts.join("---\n"));
-    report.warnings = conversion.notes.lines();
-    if !import.link && !kafkas.is_empty() {
-        report.warnings.insert(0, link::SUGGESTION.to_owned());
-    }
-    report.failures = conversion.failures;
-    Ok(report)
-}
-
-async fn read_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
-    if kubernetes.has_cluster_or_user() {
-        let text = "this command reads a whole namespace: remove -c and --user";
-        return Err(Error::Usage(text.to_owned()));
-    }
-    live::read(&kubernetes.namespace().await?).await
-}
-
-fn read_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
-    if connection.in_kubernetes().is_some_and(KubernetesArguments::is_any_set) {
-        let text = "with -f, this command does not contact Kubernetes: remove -c, -n, --context, \
-             --kubeconfig and --user. Choose the target namespace with `kubectl apply -n`";
-        return Err(Error::Usage(text.to_owned()));
-    }
-    documents::read_files(files)
+/// The Kafka resources among `documents` that can be converted.
+pub(crate) fn convertible_kafkas(documents: &[Value]) -> Vec<Object> {
+    let kafkas = documents.iter().filter(|it| it["kind"] == "Kafka").cloned().map(Object::read);
+    kafkas.filter(is_convertible).collect()
 }
 
 #[cfg(test)]
@@ -134,7 +63,7 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
     convert_as(documents, Mode::Copy)
 }
 
-fn convert_as(documents: Vec<Value>, mode: Mode) -> Result<Conversion> {
+pub(crate) fn convert_as(documents: Vec<Value>, mode: Mode) -> Result<Conversion> {
     let all = documents.into_iter().map(|it| Object::read_as(it, mode));
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
     let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_convertible);

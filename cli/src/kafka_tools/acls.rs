@@ -3,8 +3,8 @@
 use clap::{ArgGroup, Args};
 
 use super::session::Connection;
-use crate::acl::pattern::{self, ANY, LITERAL, MATCH, PREFIXED, Pattern};
-use crate::acl::{self, Acl, Filter};
+use crate::admin::acls::pattern::{self, ANY, LITERAL, MATCH, PREFIXED, Pattern};
+use crate::admin::acls::{self, Acl, Filter};
 use crate::error::Error;
 use crate::output::Report;
 use crate::text::print_note;
@@ -82,10 +82,10 @@ impl Acls {
         }
         let cluster = self.connection.connect().await?;
         if self.add {
-            return self.connection.finish(acl::create(&cluster, &acls, "added", false).await?);
+            return self.connection.finish(acls::create(&cluster, &acls, "added", false).await?);
         }
         if self.remove {
-            return self.connection.finish(acl::delete(&cluster, &filters, false, false).await);
+            return self.connection.finish(acls::delete(&cluster, &filters, false, false).await);
         }
         if filters.is_empty() {
             filters.push(Filter::default());
@@ -95,7 +95,7 @@ impl Acls {
             found.extend(filter.find(&cluster).await?);
         }
         found.retain(|acl| self.principal.is_empty() || self.principal.contains(&acl.principal));
-        Ok(acl::list(&found))
+        Ok(acls::list(&found))
     }
 
     /// Returns each resource with the name of its type.

@@ -3,10 +3,11 @@
 use barnabas_security::sasl::{ITERATIONS_MAX, ITERATIONS_MIN, Mechanism, ScramMechanism, Secret};
 
 use super::session::{Connection, delegate};
-use crate::changes::Changes;
+use crate::admin::credentials;
 use crate::error::{Error, Result};
+use crate::input::rate;
+use crate::output::changes::Changes;
 use crate::output::{Format, Report};
-use crate::{rate, user};
 
 /// A user, client ID or IP address. Without a name, the default of its kind.
 pub(super) struct Entity<'a> {
@@ -22,7 +23,7 @@ impl Entity<'_> {
         let mut text =
             delegate(&cluster, &["quota", "list"], &[], &filter).await?.render(Format::Table);
         if self.kind == "user" && (is_all || self.name.is_some()) {
-            text += &user::list(&cluster, self.name).await?.render(Format::Table);
+            text += &credentials::list(&cluster, self.name).await?.render(Format::Table);
         }
         Ok(Report::default().with_text(text))
     }
@@ -69,11 +70,11 @@ impl Entity<'_> {
         let mut changes = Changes::new("changed", false);
         for (scram, password, iterations) in added {
             // Stop on failure, so that no credential is deleted without its replacement.
-            user::set_credential(&cluster, name, scram, &password, iterations).await?;
+            credentials::set_credential(&cluster, name, scram, &password, iterations).await?;
             changes.record(&format!("{name} {}", scram.name()), Ok(()));
         }
         for scram in deleted {
-            let outcome = user::delete_credential(&cluster, name, scram.id()).await;
+            let outcome = credentials::delete_credential(&cluster, name, scram.id()).await;
             changes.record(&format!("{name} {}", scram.name()), outcome);
         }
         Ok(changes.report())

@@ -17,12 +17,12 @@ use tokio::time::timeout;
 
 use self::formatter::Formatter;
 use super::session::{Connection, auto_create};
-use crate::assignment;
+use crate::cluster::position::Position;
 use crate::cluster::{Cluster, Isolation, Resource, ResourceKind};
-use crate::consume::{self, Group, Output, Selection};
+use crate::commands::consume::{self, Group, Output, Selection};
 use crate::error::{Error, Result};
+use crate::input::assignment;
 use crate::output::Report;
-use crate::position::Position;
 use crate::properties::Properties;
 use crate::text::print_note;
 

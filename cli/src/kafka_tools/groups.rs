@@ -5,9 +5,9 @@ use jiff::{Span, SpanRelativeTo, Timestamp};
 use serde_json::json;
 
 use super::session::{Connection, delegate, on_success};
+use crate::admin::groups::list_all;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
-use crate::group::list_all;
 use crate::output::{Format, Report, Table};
 
 const NOT_RESET: [&str; 4] = ["list", "describe", "delete", "delete_offsets"];

@@ -5,8 +5,8 @@ use clap::Args;
 use super::session::Connection;
 use super::topics::topic_name;
 use crate::cluster::{EARLIEST, Isolation, LATEST};
+use crate::commands::group::TopicPartitions;
 use crate::error::Error;
-use crate::group::TopicPartitions;
 use crate::output::Report;
 use crate::text::printable;
 

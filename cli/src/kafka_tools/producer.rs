@@ -3,8 +3,8 @@
 use clap::Args;
 
 use super::session::{Connection, auto_create, delegate, on_success};
-use crate::assignment;
 use crate::error::{Error, Result};
+use crate::input::assignment;
 use crate::output::Report;
 
 /// Prefixes of the client configs that would change what is stored.

@@ -7,15 +7,15 @@ use barnabas_wire::api::MetadataRequest;
 use clap::{Args, Parser};
 use tokio::time::{Instant, sleep};
 
-use crate::advice::Cause;
 use crate::arguments::{Arguments, Command};
 use crate::cluster::Cluster;
+use crate::commands::{config, group, produce, quota, topic};
 use crate::connection::ConnectionArguments;
+use crate::error::advice::Cause;
 use crate::error::{Error, Result};
 use crate::output::{Format, Report};
 use crate::properties::Properties;
 use crate::text::print_note;
-use crate::{config, group, produce, quota, topic};
 
 /// The Java admin client's `default.api.timeout.ms`.
 const BROKER_TIMEOUT: Duration = Duration::from_secs(60);

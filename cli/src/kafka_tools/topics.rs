@@ -6,9 +6,9 @@ use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTo
 use clap::{ArgGroup, Args};
 
 use super::session::{Connection, delegate, on_success};
-use crate::assignment;
 use crate::cluster::{Cluster, Resource, ResourceKind};
 use crate::error::{Error, Result};
+use crate::input::assignment;
 use crate::output::Report;
 use crate::text::printable;
 

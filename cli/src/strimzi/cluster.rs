@@ -33,7 +33,7 @@ pub(super) fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<St
 }
 
 /// Builds the KafkaCluster spec, or explains why the cluster cannot be converted.
-pub(super) fn spec(
+pub(crate) fn spec(
     kafka: &mut Object,
     pools: &mut [Object],
     is_authorized: bool,

@@ -8,12 +8,12 @@ use super::object::{Object, put};
 use crate::error::Error;
 use crate::kubernetes::items;
 
-pub(super) const SUGGESTION: &str = "to copy the topics and groups with their offsets, add --link, \
+pub(crate) const SUGGESTION: &str = "to copy the topics and groups with their offsets, add --link, \
      which also prints a KafkaClusterLink. A KafkaMirror gives records new offsets";
 
 impl Conversion {
     /// `namespace` replaces that of `kafka` in the source's address.
-    pub(super) fn add_link(&mut self, kafka: &Object, namespace: Option<&str>) {
+    pub(crate) fn add_link(&mut self, kafka: &Object, namespace: Option<&str>) {
         let name = cluster_name(&kafka.name);
         let mut clusters = self.resources.iter_mut().filter(|it| it["kind"] == "KafkaCluster");
         let Some(cluster) = clusters.find(|it| it["metadata"]["name"] == name) else { return };

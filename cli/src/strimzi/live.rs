@@ -28,7 +28,7 @@ const OPTIONAL: [(&str, &str); 5] = [
 ];
 
 /// Lists all Strimzi resources as manifests.
-pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
+pub(crate) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     let mut all = Vec::new();
     for kind in IMPORTED.into_iter().chain(OPTIONAL) {
         match list_kind(namespace, kind).await {

@@ -46,7 +46,7 @@ impl Notes {
 
 /// The purpose of a conversion.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mode {
+pub(crate) enum Mode {
     /// A new cluster.
     Copy,
     /// A new cluster that keeps SCRAM listeners without TLS.
@@ -74,7 +74,7 @@ impl Object {
         Self::read_as(fields, Mode::Copy)
     }
 
-    pub(super) fn read_as(mut fields: Value, mode: Mode) -> Self {
+    pub(crate) fn read_as(mut fields: Value, mode: Mode) -> Self {
         numbers::normalize(&mut fields);
         let mut taken = |path: &str| match fields.pointer_mut(path).map(Value::take) {
             Some(Value::String(text)) => text,
@@ -98,12 +98,12 @@ impl Object {
     }
 
     /// Removes and returns a field, which marks it as converted.
-    pub(super) fn take(&mut self, path: &str) -> Value {
+    pub(crate) fn take(&mut self, path: &str) -> Value {
         self.fields.pointer_mut(path).map_or_default(Value::take)
     }
 
     /// Returns a field without marking it as converted.
-    pub(super) fn peek(&self, path: &str) -> &Value {
+    pub(crate) fn peek(&self, path: &str) -> &Value {
         self.fields.pointer(path).unwrap_or(&Value::Null)
     }
 
@@ -134,12 +134,12 @@ impl Object {
     }
 
     /// Whether a field has this value.
-    pub(super) fn field_equals(&self, path: &str, expected: &str) -> bool {
+    pub(crate) fn field_equals(&self, path: &str, expected: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| value == expected)
     }
 
     /// Takes a field if it equals `expected`. Any other value remains and is reported.
-    pub(super) fn take_if(&mut self, path: &str, expected: &str) -> bool {
+    pub(crate) fn take_if(&mut self, path: &str, expected: &str) -> bool {
         let matches = self.field_equals(path, expected);
         if matches {
             self.take(path);
@@ -147,12 +147,12 @@ impl Object {
         matches
     }
 
-    pub(super) fn has(&self, path: &str) -> bool {
+    pub(crate) fn has(&self, path: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| !value.is_null())
     }
 
     /// Returns the length of the list at `path`.
-    pub(super) fn count(&self, path: &str) -> usize {
+    pub(crate) fn count(&self, path: &str) -> usize {
         self.fields.pointer(path).and_then(Value::as_array).map_or(0, Vec::len)
     }
 
@@ -188,7 +188,7 @@ impl Object {
 }
 
 /// A Barnabas resource.
-pub(super) fn resource(kind: &str, name: &str, spec: &Value) -> Value {
+pub(crate) fn resource(kind: &str, name: &str, spec: &Value) -> Value {
     let version = "kafka.barnabas.dev/v1alpha1";
     json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
 }
@@ -209,7 +209,7 @@ fn line(path: &str, value: &Value, text: &str) -> String {
 }
 
 /// Formats `/spec/listeners/0/tls` as `spec.listeners[0].tls`.
-pub(super) fn dotted_path(pointer: &str) -> String {
+pub(crate) fn dotted_path(pointer: &str) -> String {
     let mut dotted_path = String::new();
     for part in pointer.split('/').skip(1) {
         if part.parse::<usize>().is_ok() {

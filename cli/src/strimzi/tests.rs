@@ -1,6 +1,8 @@
 use serde_json::json;
 
 use super::*;
+use crate::input::documents;
+use crate::yaml;
 
 const CLUSTER: &str = include_str!("tests/cluster.yaml");
 const EXTERNAL: &str = include_str!("tests/external.yaml");

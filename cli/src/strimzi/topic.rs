@@ -10,7 +10,7 @@ use super::object::{Object, put};
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
 /// Builds the KafkaTopic spec, or explains why the topic is skipped.
-pub(super) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
+pub(crate) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
     if topic.take_if("/metadata/annotations/strimzi.io~1managed", "false") {
         return Err("left out: not managed by Strimzi");
     }

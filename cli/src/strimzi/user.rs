@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::metadata;
 use super::names::cluster_name;
 use super::object::{Mode, Object, put};
-use crate::acl::items::{KINDS, Rule, items};
+use crate::admin::acls::items::{KINDS, Rule, items};
 
 /// Label and annotation prefixes that the operator reserves on Secrets.
 const RESERVED: [&str; 2] = ["app.kubernetes.io/managed-by", "kafka.barnabas.dev/"];
@@ -28,7 +28,7 @@ pub(super) fn principal(user: &Object) -> String {
 }
 
 /// Builds the KafkaUser spec, or explains why the user cannot be converted.
-pub(super) fn spec(
+pub(crate) fn spec(
     user: &mut Object,
     has_full_access: bool,
     oauth_provider: Option<&str>,

@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use crate::documents;
+use crate::input::documents;
 use crate::strimzi::convert;
 use crate::strimzi::tests::{accepted, imported};
 

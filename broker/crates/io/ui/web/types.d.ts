@@ -16,7 +16,7 @@ interface Session {
 
 interface Routes { connect: { body: null; response: ConnectSummary } }
 
-/** The response of `/api/connect` (see cli/src/ui/connect.rs). */
+/** The response of `/api/connect` (see cli/src/commands/ui/connect.rs). */
 interface ConnectSummary {
   connects: ConnectCluster[];
   connectors: ConnectorResource[];

@@ -1,0 +1,198 @@
+//! Reports a cluster's health, as the Kafka protocol shows it.
+
+mod disks;
+mod quorum;
+
+use std::collections::BTreeMap;
+use std::iter::repeat;
+use std::time::Duration;
+
+use barnabas_client::cluster::Moves;
+use serde_json::json;
+use tokio::time::{Instant, sleep, timeout};
+
+use self::disks::{FreeSpace, disks};
+use crate::admin::lag;
+use crate::cluster::health::cause;
+use crate::cluster::{Cluster, Metadata};
+use crate::error::{Error, Result};
+use crate::output::{Report, Table};
+
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Timeout for optional details, so that a hung request does not block the rest of the status.
+const DETAILS_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum number of groups shown.
+const GROUPS_MAX: usize = 3;
+
+/// Leader and replica counts of a broker.
+#[derive(Clone, Copy, Debug, Default)]
+struct BrokerLoad {
+    leads: usize,
+    replicas: usize,
+    /// Number of out-of-sync replicas.
+    behind: usize,
+}
+
+/// Builds the status from the Kafka protocol, waiting up to `wait` for a healthy cluster.
+pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Report> {
+    let deadline = Instant::now() + wait;
+    let (metadata, moves, health, note) = loop {
+        match cluster.metadata(None).await {
+            Ok(metadata) => {
+                let moves = cluster.moves(&metadata).await;
+                let mut health = cluster.health(&metadata, None, cause).await;
+                let note =
+                    Box::pin(cluster.recheck_sole_broker(&metadata, &mut health, cause)).await;
+                let is_healthy = health.problems().is_empty()
+                    && report(&metadata, &moves, &[]).failures.is_empty();
+                if is_healthy || Instant::now() >= deadline {
+                    break (metadata, moves, health, note);
+                }
+            }
+            Err(error) if Instant::now() >= deadline => return Err(error.into()),
+            Err(_) => {}
+        }
+        sleep(POLL_INTERVAL).await;
+    };
+    let behind = Box::pin(lag::most_lagging_groups(cluster, GROUPS_MAX));
+    let (disks, groups) =
+        tokio::join!(disks(cluster, &metadata), query_or_warn("consumer lag", behind));
+    let mut report = report(&metadata, &moves, &disks);
+    report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
+    report.warnings.extend(note);
+    let report = quorum::add_to(report, health.quorum);
+    Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])))
+}
+
+/// Runs an optional query with a timeout, and converts a failure to a warning.
+pub(crate) async fn query_or_warn<T>(
+    what: &str,
+    query: impl Future<Output = Result<T>>,
+) -> std::result::Result<T, String> {
+    let timed_out = || Error::Failed(format!("timed out after {} s", DETAILS_TIMEOUT.as_secs()));
+    let result = timeout(DETAILS_TIMEOUT, query).await;
+    let result = result.unwrap_or_else(|_| Err(timed_out()));
+    result.map_err(|error| format!("failed to get {what}: {error}"))
+}
+
+/// Builds the health report. A broker that appears only in replica lists is down.
+fn report(metadata: &Metadata, moves: &Moves, disks: &[(i32, FreeSpace)]) -> Report {
+    let mut loads: BTreeMap<i32, BrokerLoad> =
+        metadata.brokers.keys().map(|id| (*id, BrokerLoad::default())).collect();
+    let (mut partitions, mut behind, mut offline) = (0_usize, 0_usize, 0_usize);
+    let topics = metadata.topics.iter();
+    for (topic, partition) in topics.flat_map(|(name, it)| repeat(name).zip(&it.partitions)) {
+        partitions += 1;
+        behind += usize::from(moves.is_under_replicated(topic, partition));
+        offline += usize::from(!metadata.brokers.contains_key(&partition.leader_id));
+        for id in &partition.replica_nodes {
+            let load = loads.entry(*id).or_default();
+            load.replicas += 1;
+            load.leads += usize::from(partition.leader_id == *id);
+            load.behind += usize::from(moves.is_lagging(topic, partition, *id));
+        }
+    }
+    let columns = &["broker", "address", "leads", "replicas", "behind", "freeGib", "freePercent"];
+    let mut brokers = Table::new(columns);
+    for (id, load) in &loads {
+        let address = metadata.brokers.get(id).map(|at| format!("{}:{}", at.host, at.port));
+        let BrokerLoad { leads, replicas, behind } = load;
+        let free = disks.iter().find(|(broker_id, _)| broker_id == id).map(|(_, free)| *free);
+        brokers.push([
+            json!(id),
+            json!(address),
+            json!(leads),
+            json!(replicas),
+            json!(behind),
+            json!(free.map(FreeSpace::gib)),
+            json!(free.map(FreeSpace::percent)),
+        ]);
+    }
+    let mut all = Table::new(&["topics", "partitions", "underReplicated", "withoutLeader"]);
+    let topics = metadata.topics.len();
+    all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
+    let mut report = Report::from_table("brokers", brokers).with_table("partitions", all);
+    if moves.count() > 0 {
+        let count = moves.count();
+        report
+            .warnings
+            .push(format!("partitions being moved: {count}: see `barnabas partition moves`"));
+    }
+    let problems = [
+        ("partitions without a leader", offline, "unavailable until their brokers recover"),
+        ("under-replicated partitions", behind, "brokers are down or catching up"),
+    ];
+    for (what, count, text) in problems.into_iter().filter(|(_, count, _)| *count > 0) {
+        report.failures.push(Error::Unhealthy(format!("{what}: {count}: {text}")));
+    }
+    report
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_client::PeerAddress;
+    use barnabas_wire::api::list_partition_reassignments::{
+        OngoingPartitionReassignment, OngoingTopicReassignment,
+    };
+    use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
+    use serde_json::Value;
+
+    use super::*;
+    use crate::output::Format;
+
+    /// A partition with replicas on brokers 1 (up) and 2 (down).
+    fn partition(leader_id: i32, isr_nodes: &[i32]) -> MetadataResponsePartition {
+        MetadataResponsePartition {
+            leader_id,
+            replica_nodes: vec![1, 2],
+            isr_nodes: isr_nodes.to_vec(),
+            ..MetadataResponsePartition::default()
+        }
+    }
+
+    fn reported(partitions: Vec<MetadataResponsePartition>) -> Report {
+        reported_during(&Moves::default(), partitions)
+    }
+
+    fn reported_during(moves: &Moves, partitions: Vec<MetadataResponsePartition>) -> Report {
+        let topic = MetadataResponseTopic { partitions, ..MetadataResponseTopic::default() };
+        let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
+        let (brokers, topics) = ([(1, broker)].into(), [("t".to_owned(), topic)].into());
+        report(&Metadata { brokers, topics, ..Metadata::default() }, moves, &[])
+    }
+
+    #[test]
+    fn shows_offline_broker_with_its_replicas() {
+        let report = reported(vec![partition(1, &[1]), partition(-1, &[2])]);
+        let shown: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
+        let down = json!({
+            "broker": 2, "address": null, "leads": 0, "replicas": 2, "behind": 1,
+            "freeGib": null, "freePercent": null,
+        });
+        assert_eq!(shown["brokers"][1], down);
+        let all = json!({"topics": 1, "partitions": 2, "underReplicated": 2, "withoutLeader": 1});
+        assert_eq!(shown["partitions"], json!([all]));
+        let codes: Vec<u8> = report.failures.iter().map(Error::exit_code).collect();
+        assert_eq!(codes, [3, 3]);
+    }
+
+    #[test]
+    fn replica_that_is_being_added_is_no_failure_while_its_broker_is_up() {
+        let adding =
+            OngoingPartitionReassignment { adding_replicas: vec![2], ..Default::default() };
+        let topic = OngoingTopicReassignment { name: "t".to_owned(), partitions: vec![adding] };
+        let mut metadata = Metadata::default();
+        let stuck = Moves::new(vec![topic.clone()], &metadata);
+        assert_eq!(reported_during(&stuck, vec![partition(1, &[1])]).failures.len(), 1);
+        metadata.brokers.insert(2, PeerAddress { id: 2, host: "b".to_owned(), port: 9092 });
+        let moves = Moves::new(vec![topic], &metadata);
+        let report = reported_during(&moves, vec![partition(1, &[1])]);
+        assert!(report.failures.is_empty() && report.warnings[0].contains("being moved: 1"));
+        assert_eq!(reported_during(&moves, vec![partition(1, &[2])]).failures.len(), 1);
+    }
+
+    #[test]
+    fn healthy_cluster_has_no_failures() {
+        assert!(reported(vec![partition(1, &[2, 1])]).failures.is_empty());
+    }
+}

@@ -1,0 +1,66 @@
+//! `barnabas top`: ranks topics by throughput, groups by lag, and tenants by usage.
+
+mod tenants;
+mod topics;
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use futures::FutureExt;
+
+use self::tenants::Tenants;
+use crate::admin::lag;
+use crate::connection::ConnectionArguments;
+use crate::error::Result;
+use crate::output::watch::Watch;
+use crate::output::{Format, Report};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TopCommand {
+    /// List topics by produce rate, highest first.
+    Topics(Sampling),
+    /// List groups by lag, highest first.
+    Groups(Sampling),
+    /// List tenants by usage relative to their limits, highest first.
+    ///
+    /// Reads KafkaTenants, unless --bootstrap, --properties or --profile selects the cluster.
+    Tenants(Tenants),
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct Sampling {
+    /// Sampling interval in seconds.
+    #[arg(long, default_value_t = 2)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=3600))]
+    seconds: u32,
+    /// Maximum number of rows.
+    #[arg(short, long, value_name = "COUNT", default_value_t = 10)]
+    max: usize,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+impl Sampling {
+    fn interval(self) -> Duration {
+        Duration::from_secs(self.seconds.into())
+    }
+}
+
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    command: &TopCommand,
+    output: Format,
+) -> Result<Report> {
+    match command {
+        TopCommand::Topics(sampling) => {
+            let cluster = connection.cluster().await?;
+            sampling.watch.repeat(output, &|| topics::run(&cluster, *sampling).boxed_local()).await
+        }
+        TopCommand::Groups(sampling) => {
+            let cluster = connection.cluster().await?;
+            let rank = || lag::ranking(&cluster, sampling.interval(), sampling.max).boxed_local();
+            sampling.watch.repeat(output, &rank).await
+        }
+        TopCommand::Tenants(tenants) => Box::pin(tenants::run(connection, *tenants, output)).await,
+    }
+}
