@@ -65,8 +65,7 @@ pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
     }
 }
 
-/// Decodes a JSON or Protobuf file in UTF-8 or UTF-16. Guessing a legacy encoding could store the
-/// wrong characters.
+/// Decodes a JSON or Protobuf file in UTF-8 or UTF-16. Comments count, because they may be stored.
 pub(crate) fn decode_document(bytes: &[u8]) -> Result<String, String> {
     if bytes.starts_with(b"Obj\x01") {
         return Err(
@@ -75,13 +74,9 @@ pub(crate) fn decode_document(bytes: &[u8]) -> Result<String, String> {
                 .to_owned(),
         );
     }
-    if let (Err(error), false) = (str::from_utf8(bytes), bytes.contains(&0)) {
-        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-        return Err(format!(
-            "line {line} is not UTF-8: convert the file, e.g. with `iconv -f WINDOWS-1252 -t UTF-8`"
-        ));
-    }
-    barnabas_properties::decode(bytes).map_err(|error| error.to_string())
+    let text = barnabas_properties::decode(bytes);
+    barnabas_properties::check_decoded(&text).map_err(|error| error.to_string())?;
+    Ok(text)
 }
 
 /// Formats a count as "1 record" or "N records".

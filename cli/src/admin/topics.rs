@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::cluster::{Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition, Resource, ResourceKind};
+use crate::cluster::{
+    Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition, Resource, ResourceKind,
+};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::text::print_note;

@@ -1,7 +1,6 @@
 //! `barnabas produce`.
 
 mod encoder;
-mod encoding;
 mod input_options;
 mod lines;
 mod separator;

@@ -21,7 +21,10 @@ use crate::admin::{configs, health, lag, topics};
 use crate::cluster::{Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
-use crate::kubernetes::{ConnectResources, EVENT, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD};
+use crate::kubernetes::{
+    ConnectResources, EVENT, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_SCHEMA, KAFKA_TENANT,
+    KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
+};
 use crate::output::{Format, Report};
 use crate::text::{print_note, printable_bytes, printable_json};
 

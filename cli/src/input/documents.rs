@@ -3,6 +3,7 @@
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use barnabas_properties::{UNDECODED, check_decoded, decode};
 use serde_json::Value;
 
 use crate::error::Error;
@@ -18,11 +19,21 @@ pub(crate) fn read_files(files: &[PathBuf]) -> Result<Vec<Value>, Error> {
         let name = file.display();
         let bytes = read_bytes(file)
             .map_err(|error| Error::Usage(format!("failed to read {name}: {error}")))?;
-        let text = barnabas_properties::decode(&bytes).map_err(|error| error.to_string());
-        let found = text.and_then(|text| read(&text));
+        let found = parse(&decode(&bytes));
         all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
     }
     Ok(all)
+}
+
+/// Like [`read`], for a result of [`decode`].
+fn parse(text: &str) -> Result<Vec<Value>, String> {
+    let found = read(text);
+    let is_intact = |it: &Value| !it.to_string().contains(UNDECODED);
+    if !found.as_ref().is_ok_and(|all| all.iter().all(is_intact)) {
+        let lines = text.lines().map(|it| if it.trim_start().starts_with('#') { "" } else { it });
+        check_decoded(&Vec::from_iter(lines).join("\n")).map_err(|error| error.to_string())?;
+    }
+    found
 }
 
 fn read_bytes(file: &Path) -> io::Result<Vec<u8>> {
@@ -84,6 +95,13 @@ mod tests {
         let units = "\u{feff}kind: A\r\n".encode_utf16();
         std::fs::write(&file, units.flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
         assert_eq!(read_files(&[file.path().to_owned()]).unwrap(), [json!({"kind": "A"})]);
+    }
+
+    #[test]
+    fn rejects_other_encodings_except_in_comments() {
+        assert_eq!(parse(&decode(b"kind: A # Gr\xf6\xdfe")).unwrap(), [json!({"kind": "A"})]);
+        let error = parse(&decode(b"# Gr\xf6\xdfe\nkind: Z\xfcrich")).unwrap_err();
+        assert!(error.starts_with("line 2 is not UTF-8"), "{error}");
     }
 
     #[test]

@@ -37,7 +37,7 @@ const CRITICAL: [(&str, &[&str]); 2] = [
 ];
 
 impl Properties {
-    /// Reads a file in UTF-8, UTF-16 or ISO 8859-1. `has_brokers` is whether `--bootstrap` is set.
+    /// Reads a file in UTF-8 or UTF-16. `has_brokers` is whether `--bootstrap` is set.
     pub(crate) fn read(path: &Path, has_brokers: bool) -> Result<Self> {
         let shown = path.display();
         let bytes = content(path).map_err(|reason| {
@@ -45,7 +45,7 @@ impl Properties {
         })?;
         let failed = |reason: String| Error::Usage(format!("{shown}: {reason}"));
         let properties = Self::from_bytes(&bytes).map_err(failed)?;
-        if let Some(line) = decode(&bytes).ok().and_then(|text| broken_continuation(&text)) {
+        if let Some(line) = broken_continuation(&decode(&bytes)) {
             print_note(&format!(
                 "{shown}: line {line} has whitespace after the trailing backslash: remove it to \
                  continue the value on the next line"
@@ -99,7 +99,7 @@ impl Properties {
 
 /// The first login module of the client section, as a value of `sasl.jaas.config`.
 fn client_login(path: &Path, options: &JavaOptions) -> std::result::Result<String, String> {
-    let text = decode(&content(path)?).map_err(|error| error.to_string())?;
+    let text = decode(&content(path)?);
     let file = JaasFile::parse(&text, options).map_err(|error| error.to_string())?;
     let Some([entry, ..]) = file.section(JAAS_SECTION) else {
         return Err(format!("missing section {JAAS_SECTION}: add it, or set {JAAS_CONFIG}"));
@@ -128,10 +128,6 @@ mod tests {
         sasl.mechanism=SCRAM-SHA-512\n\
         sasl.jaas.config=a.B required username=\"app\" password=\"päss\";\n";
 
-    fn latin1(text: &str) -> Vec<u8> {
-        text.chars().map(|character| u8::try_from(character).unwrap()).collect()
-    }
-
     #[test]
     fn tolerates_encodings_line_endings_whitespace_and_case() {
         let with_bom = format!("\u{feff}{CLIENT}");
@@ -144,7 +140,7 @@ mod tests {
             CLIENT.replace('\n', "\r").into(),
             CLIENT.replace('\n', " \t\n").into(),
             CLIENT.replace("b:1", "SASL_SSL://b:1").into(),
-            latin1(CLIENT),
+            [b"# Gr\xf6\xdfe\n", CLIENT.as_bytes()].concat(),
             lower_case.into(),
         ];
         for (index, bytes) in variants.iter().enumerate() {

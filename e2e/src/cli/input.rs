@@ -58,7 +58,7 @@ pub(super) fn bad_line(cli: &Cli<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A properties file works in UTF-16, in UTF-8 with a byte order mark, and in Latin-1.
+/// A properties file works in UTF-16, with a byte order mark, and with a comment in Latin-1.
 pub(super) fn properties(cli: &Cli<'_>) -> Result<()> {
     cli.run("topic create named-in-file --partitions 1")?;
     let servers = format!("PLAINTEXT://{}", cli.bootstrap.replace(',', ", PLAINTEXT://"));

@@ -9,9 +9,9 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::path::Path;
 
+use encoding_rs::{Encoding, UTF_8};
 use tokio::sync::mpsc::{self, Receiver};
 
-use super::encoding::{has_cr_line_ends, is_utf16};
 use super::input_options::InputOptions;
 use crate::envelope::Entry;
 use crate::error::{Error, Result};
@@ -82,6 +82,12 @@ fn check(mut file: &File, options: &InputOptions) -> std::result::Result<(), Str
     Ok(())
 }
 
+/// Whether an input without any LF is text with several lines that end with CR.
+fn has_cr_line_ends(input: &[u8]) -> bool {
+    let is_binary = |byte: &u8| byte.is_ascii_control() && !matches!(byte, b'\t' | b'\r');
+    input.trim_ascii_end().contains(&b'\r') && !input.iter().any(is_binary)
+}
+
 /// Passes records to `take` until it returns false. Calls `note` once per kind of warning.
 fn read(
     mut input: impl BufRead,
@@ -94,7 +100,7 @@ fn read(
         // A terminal reports the end of its input only once.
         return Ok(());
     }
-    if is_utf16(start) {
+    if Encoding::for_bom(start).is_some_and(|(encoding, _)| encoding != UTF_8) {
         return Err(UTF16.to_owned());
     }
     let mut noted = BTreeSet::<String>::new();

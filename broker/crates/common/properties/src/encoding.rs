@@ -1,52 +1,40 @@
-//! Decodes configuration files as editors and shells save them.
+//! Decodes text files.
 
 use thiserror::Error;
 
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
-
-/// Bytes that are not text in a supported encoding.
+/// Text that was neither UTF-8 nor UTF-16 with a byte order mark.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum EncodingError {
-    /// The file starts as UTF-16, but is truncated or has an unpaired surrogate.
-    #[error("the file starts as UTF-16 but is not valid UTF-16: save it as UTF-8")]
-    Utf16,
-    /// The file has a NUL character.
-    #[error(
-        "line {line} has a NUL character, so the file is binary, UTF-32 or of mixed encodings: \
-         save it as UTF-8"
-    )]
-    Nul {
-        /// Line of the first NUL, from 1.
-        line: usize,
-    },
-    /// Text in an 8-bit encoding was appended to a UTF-16 file.
-    #[error("line {line} mixes UTF-16 with another encoding: save the file as UTF-8")]
-    Mixed {
-        /// Line on which the other encoding begins, from 1.
-        line: usize,
-    },
+#[error(
+    "line {line} is not UTF-8: convert the file with `iconv -f ENCODING -t UTF-8`, where ENCODING \
+     is the one that it has, such as ISO-8859-1 or UTF-16LE"
+)]
+pub struct EncodingError {
+    /// The line, from 1.
+    pub line: usize,
 }
 
-/// Decodes a text file. The result has no byte order marks, and its lines end with `\n`.
+/// Decodes UTF-8, or UTF-16 with a byte order mark. Lines of the result end with `\n`.
 ///
-/// UTF-16 is detected with or without a byte order mark. In other files, each line is UTF-8 if it
-/// is valid UTF-8, and ISO 8859-1 otherwise. So a comment does not change how a value is read.
+/// Other bytes become replacement characters, so that they do not matter in a comment. The parsers
+/// of this crate reject them anywhere else. Pass other text to [`check_decoded`].
+#[must_use]
+pub fn decode(bytes: &[u8]) -> String {
+    Vec::from_iter(lines(&encoding_rs::UTF_8.decode(bytes).0)).join("\n")
+}
+
+/// Checks a result of [`decode`] in which every character matters.
 ///
 /// # Errors
 /// [`EncodingError`].
-pub fn decode(bytes: &[u8]) -> Result<String, EncodingError> {
-    decode_with(bytes, |line| std::str::from_utf8(line).map_or_else(|_| latin1(line), Into::into))
+pub fn check_decoded(text: &str) -> Result<(), EncodingError> {
+    match lines(text).position(|line| line.contains(UNDECODED)) {
+        Some(index) => Err(EncodingError { line: index + 1 }),
+        None => Ok(()),
+    }
 }
 
-/// Like [`decode`], but reads UTF-8 as ISO 8859-1, as `java.util.Properties.load` does. The
-/// results differ only for UTF-8 outside ASCII, and have the same line numbers.
-///
-/// # Errors
-/// [`EncodingError`].
-pub fn decode_as_java(bytes: &[u8]) -> Result<String, EncodingError> {
-    decode_with(bytes, latin1)
-}
+/// What [`decode`] returns for other encodings. UTF-16 without a byte order mark has NULs.
+pub const UNDECODED: [char; 2] = [char::REPLACEMENT_CHARACTER, '\0'];
 
 /// Splits at LF, CRLF and CR. Drops a byte order mark at the start of any line, since
 /// concatenated files have one for each part.
@@ -55,47 +43,10 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     lines.map(|line| line.trim_start_matches('\u{feff}'))
 }
 
-fn decode_with(bytes: &[u8], decode_line: fn(&[u8]) -> String) -> Result<String, EncodingError> {
-    let text = match bytes {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes)?,
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes)?,
-        _ => bytes
-            .split_inclusive(|byte| matches!(byte, b'\n' | b'\r'))
-            .map(|line| decode_line(line.strip_prefix(UTF8_MARK).unwrap_or(line)))
-            .collect(),
-    };
-    let lines: Vec<&str> = lines(&text).collect();
-    match lines.iter().position(|line| line.contains('\0')) {
-        Some(index) => Err(EncodingError::Nul { line: index + 1 }),
-        None => Ok(lines.join("\n")),
-    }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, EncodingError> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return Err(EncodingError::Utf16) };
-    let text: String = char::decode_utf16(pairs.iter().copied().map(unit))
-        .collect::<Result<_, _>>()
-        .map_err(|_| EncodingError::Utf16)?;
-    // ASCII appended to a UTF-16 file decodes without an error, as one line of CJK characters.
-    // The settings in that line would be lost.
-    let is_appended = |line: &str| {
-        let first = line.chars().next().and_then(|first| u16::try_from(first).ok());
-        first.is_some_and(|first| first.to_le_bytes().iter().all(|byte| matches!(byte, 1..=0x7f)))
-    };
-    let appended = lines(&text).position(is_appended);
-    match appended {
-        Some(index) => Err(EncodingError::Mixed { line: index + 1 }),
-        None => Ok(text),
-    }
-}
-
-fn latin1(bytes: &[u8]) -> String {
-    bytes.iter().copied().map(char::from).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{JaasFile, JavaOptions, parse};
 
     const TEXT: &str = "a=p\u{e4}ss\n\nb=2\n";
 
@@ -104,44 +55,45 @@ mod tests {
     }
 
     #[test]
-    fn decodes_all_encodings_and_line_endings() {
+    fn decodes_unicode_with_any_line_ending() {
         for ending in ["\n", "\r\n", "\r"] {
             let text = TEXT.replace('\n', ending);
             let marked = format!("\u{feff}{text}");
             for bytes in [
-                text.clone().into_bytes(),
-                marked.clone().into_bytes(),
-                text.chars().map(|character| u8::try_from(character).unwrap()).collect(),
-                wide(&text, u16::to_le_bytes),
-                wide(&text, u16::to_be_bytes),
+                text.into_bytes(),
                 wide(&marked, u16::to_le_bytes),
                 wide(&marked, u16::to_be_bytes),
+                marked.into_bytes(),
             ] {
-                assert_eq!(decode(&bytes).as_deref(), Ok(TEXT), "{bytes:?}");
+                assert_eq!(decode(&bytes), TEXT, "{bytes:?}");
             }
         }
-        assert_eq!(decode(b"").as_deref(), Ok(""));
     }
 
     #[test]
-    fn decodes_utf8_value_after_latin1_comment() {
-        let text = decode(b"# Gr\xf6\xdfe\na=p\xc3\xa4ss").unwrap();
-        assert_eq!(text, "# Gr\u{f6}\u{df}e\na=p\u{e4}ss");
+    fn other_encodings_matter_only_outside_comments() {
+        let properties = parse(&decode(b"# Gr\xf6\xdfe\na=p\xc3\xa4ss")).unwrap();
+        assert_eq!(properties[0].value, "p\u{e4}ss");
+        let jaas = |bytes| JaasFile::parse(&decode(bytes), &JavaOptions::default());
+        assert!(jaas(b"// Gr\xf6\xdfe\nA { /* \xe4 */ m required; };").is_ok());
+        let error = jaas(b"A {\nm required\np=\"p\xe4ss\"; };").unwrap_err().to_string();
+        assert!(error.starts_with("line 3: ") && error.contains("UTF-8"), "{error}");
     }
 
     #[test]
-    fn java_reads_each_byte_as_a_character() {
-        let text = decode_as_java(b"\xef\xbb\xbfa=\xc3\xa4\n\xef\xbb\xbfb=\xe4").unwrap();
-        assert_eq!(text, "a=\u{c3}\u{a4}\nb=\u{e4}");
-    }
-
-    #[test]
-    fn rejects_binary_truncated_and_mixed_files() {
+    fn rejects_properties_in_other_and_mixed_encodings() {
         let utf16 = wide("\u{feff}a=1\n", u16::to_le_bytes);
-        assert_eq!(decode(&utf16[..5]), Err(EncodingError::Utf16));
-        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(EncodingError::Nul { line: 1 }));
-        let (appended, prepended) = ([&utf16[..], b"b=2\n"], [&b"b=2\n"[..], &utf16[..]]);
-        assert_eq!(decode(&appended.concat()), Err(EncodingError::Mixed { line: 2 }));
-        assert_eq!(decode(&prepended.concat()), Err(EncodingError::Nul { line: 2 }));
+        for (bytes, line) in [
+            (b"a=1\nb=p\xe4ss".to_vec(), 2),
+            (b"a=1,\\\n2\n\xe4=3".to_vec(), 3),
+            (utf16[2..].to_vec(), 1),
+            (utf16[..5].to_vec(), 1),
+            (b"\xff\xfe\0\0a\0\0\0".to_vec(), 1),
+            ([&utf16[..], b"b=2\n"].concat(), 2),
+            ([b"b=2\n", &utf16[..]].concat(), 2),
+        ] {
+            assert_eq!(parse(&decode(&bytes)), Err(EncodingError { line }.into()), "{bytes:?}");
+        }
+        assert_eq!(check_decoded(&decode(b"a\n# \xe4")), Err(EncodingError { line: 2 }));
     }
 }

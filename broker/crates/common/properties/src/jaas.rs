@@ -8,7 +8,7 @@ use std::fmt;
 
 use thiserror::Error;
 
-use crate::JavaOptions;
+use crate::{JavaOptions, UNDECODED};
 
 /// The sections of a JAAS file.
 #[derive(Clone, Default)]
@@ -111,14 +111,18 @@ impl Scanner<'_> {
     /// Reads up to the next `{`, `}` or `;` outside quotes, and drops comments.
     fn next_part(&mut self) -> Result<(JaasEntry, Option<char>), JaasFileError> {
         let (mut text, mut line) = (String::new(), self.line);
+        let mut checked = 0;
         let end = loop {
             if text.is_empty() {
                 line = self.line;
             }
+            if text[std::mem::replace(&mut checked, text.len())..].contains(UNDECODED) {
+                return Err(self.error("the text is not UTF-8: save the file as UTF-8"));
+            }
             match self.next_char() {
                 end @ (None | Some('{' | '}' | ';')) => break end,
                 Some(quote @ ('"' | '\'')) => self.copy_quoted(quote, &mut text)?,
-                Some(other) if other == '/' || other <= ' ' => {
+                Some(other) if other == '/' || matches!(other, '\u{1}'..=' ') => {
                     if other == '/' {
                         self.skip_comment()?;
                     }

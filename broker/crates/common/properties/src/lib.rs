@@ -4,7 +4,7 @@ mod encoding;
 mod jaas;
 mod java_options;
 
-pub use encoding::{EncodingError, decode, decode_as_java};
+pub use encoding::{EncodingError, UNDECODED, check_decoded, decode};
 pub use jaas::{JaasEntry, JaasFile, JaasFileError};
 pub use java_options::JavaOptions;
 
@@ -22,14 +22,22 @@ pub struct Property {
     pub value: String,
     /// Line on which the name begins, from 1.
     pub line: usize,
+    /// Whether it is written in ASCII, which Java reads the same way. Java assumes ISO 8859-1.
+    pub is_ascii: bool,
 }
 
 /// Text that is not a properties file.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-#[error("line {line}: \\u must be followed by four hexadecimal digits")]
-pub struct SyntaxError {
-    /// Line on which the property begins, from 1.
-    pub line: usize,
+pub enum SyntaxError {
+    /// A malformed escape.
+    #[error("line {line}: \\u must be followed by four hexadecimal digits")]
+    Escape {
+        /// Line on which the property begins, from 1.
+        line: usize,
+    },
+    /// A name or value that [`decode`] could not read.
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
 }
 
 /// Parses a properties file: `#` and `!` comments, `=`, `:` or whitespace as the separator,
@@ -38,7 +46,7 @@ pub struct SyntaxError {
 ///
 /// # Errors
 ///
-/// Fails only on a malformed `\u` escape.
+/// [`SyntaxError`].
 pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
     let mut properties = Vec::new();
     let mut lines = encoding::lines(text).zip(1..);
@@ -53,7 +61,11 @@ pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
             let Some((next, _)) = lines.next() else { break };
             logical.push_str(next.trim_start_matches(is_blank));
         }
-        properties.push(property(&logical).ok_or(SyntaxError { line })?.at(line));
+        // ASCII that was appended to a UTF-16 file decodes as one line of other characters.
+        if logical.contains(UNDECODED) || !first.bytes().any(|byte| byte.is_ascii()) {
+            return Err(EncodingError { line }.into());
+        }
+        properties.push(property(&logical, line).ok_or(SyntaxError::Escape { line })?);
     }
     Ok(properties)
 }
@@ -70,25 +82,14 @@ pub fn broken_continuation(text: &str) -> Option<usize> {
     encoding::lines(text).position(is_broken).map(|index| index + 1)
 }
 
-struct Pair {
-    name: String,
-    value: String,
-}
-
-impl Pair {
-    fn at(self, line: usize) -> Property {
-        Property { name: self.name, value: self.value, line }
-    }
-}
-
 /// A line is continued if it ends in an odd number of backslashes.
 fn is_continued(line: &str) -> bool {
     let backslashes = line.len() - line.trim_end_matches('\\').len();
     backslashes % 2 == 1
 }
 
-fn property(line: &str) -> Option<Pair> {
-    let mut characters = line.chars().peekable();
+fn property(text: &str, line: usize) -> Option<Property> {
+    let mut characters = text.chars().peekable();
     let mut name = String::new();
     while let Some(character) = characters.next_if(|c| !is_blank(*c) && !is_separator(*c)) {
         name.push(unescape(character, &mut characters)?);
@@ -101,7 +102,7 @@ fn property(line: &str) -> Option<Pair> {
     while let Some(character) = characters.next() {
         value.push(unescape(character, &mut characters)?);
     }
-    Some(Pair { name, value })
+    Some(Property { name, value, line, is_ascii: text.is_ascii() })
 }
 
 fn unescape(character: char, rest: &mut Peekable<Chars<'_>>) -> Option<char> {
@@ -189,7 +190,7 @@ mod tests {
     #[test]
     fn reports_line_of_malformed_escape() {
         for text in ["#\na=1\nb=\\u12", "#\n\nb=\\uzzzz", "\n\nb=\\uD83Dx"] {
-            assert_eq!(parse(text), Err(SyntaxError { line: 3 }), "{text}");
+            assert_eq!(parse(text), Err(SyntaxError::Escape { line: 3 }), "{text}");
         }
     }
 

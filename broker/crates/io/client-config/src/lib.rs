@@ -1,7 +1,5 @@
 //! Builds TLS and SASL dialers from the Java client's properties, for the CLI and cluster links.
 
-mod charset;
-
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read;
@@ -9,13 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use barnabas_client::{Credentials, SaslDialer};
-use barnabas_properties::{EncodingError, SyntaxError, decode, decode_as_java};
+use barnabas_properties::{SyntaxError, decode};
 use barnabas_runtime::network::Dialer;
 use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::{JaasError, LoginModule, Mechanism, SaslCredentials};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsError, TlsSettings, TrustStore};
-
-use self::charset::CharsetFallback;
 
 /// Maximum size of a properties file, JAAS file or store, in bytes.
 const FILE_MAX: u64 = 16 << 20;
@@ -29,9 +25,6 @@ type Result<T, E = PropertiesError> = std::result::Result<T, E>;
 /// Unusable client properties. Messages do not quote passwords or keys.
 #[derive(Debug, thiserror::Error)]
 pub enum PropertiesError {
-    /// The file is not text.
-    #[error(transparent)]
-    Encoding(#[from] EncodingError),
     /// The text is not a properties file.
     #[error(transparent)]
     Syntax(#[from] SyntaxError),
@@ -50,8 +43,6 @@ pub enum PropertiesError {
 #[derive(Clone, Default)]
 pub struct ClientProperties {
     configs: BTreeMap<String, String>,
-    /// `sasl.jaas.config` as Java reads it from the file, if that differs.
-    java_jaas_config: Option<String>,
 }
 
 impl ClientProperties {
@@ -64,17 +55,12 @@ impl ClientProperties {
         if let Some(mechanism) = configs.get_mut("sasl.mechanism") {
             mechanism.make_ascii_uppercase();
         }
-        Ok(Self { configs, java_jaas_config: None })
+        Ok(Self { configs })
     }
 
-    /// Parses a file in UTF-8, UTF-16 or ISO 8859-1.
+    /// Parses a file in UTF-8 or UTF-16.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self> {
-        let mut properties = Self::parse(&decode(bytes)?)?;
-        let as_java = decode_as_java(bytes).ok().and_then(|text| Self::parse(&text).ok());
-        let as_java = as_java.and_then(|mut other| other.configs.remove(JAAS_CONFIG));
-        properties.java_jaas_config =
-            as_java.filter(|text| Some(text) != properties.configs.get(JAAS_CONFIG));
-        Ok(properties)
+        Self::parse(&decode(bytes))
     }
 
     /// Sets a config.
@@ -117,14 +103,7 @@ impl ClientProperties {
         if !self.protocol()?.has_sasl() {
             return Ok(dialer);
         }
-        let utf8 = SaslDialer::wrap(Arc::clone(&dialer), Some(&self.credentials()?));
-        let as_java = self.java_jaas_config.clone();
-        match as_java.and_then(|text| self.clone().with(JAAS_CONFIG, text).credentials().ok()) {
-            Some(java) => {
-                Ok(Arc::new(CharsetFallback::new(utf8, SaslDialer::wrap(dialer, Some(&java)))))
-            }
-            None => Ok(utf8),
-        }
+        Ok(SaslDialer::wrap(dialer, Some(&self.credentials()?)))
     }
 
     /// Wraps `inner` with TLS if the protocol has it. Reads the stores.
@@ -234,18 +213,5 @@ fn first_word(value: &str) -> String {
     match value.split_once([' ', '\t', '\n', '\r', '=']) {
         Some((word, _)) => format!("{word}..."),
         None => value.to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn utf8_password_has_latin1_fallback() {
-        let second = |bytes: &[u8]| ClientProperties::from_bytes(bytes).unwrap().java_jaas_config;
-        assert_eq!(second("sasl.jaas.config=päss".as_bytes()).unwrap(), "pÃ¤ss");
-        assert_eq!(second(b"sasl.jaas.config=p\xe4ss"), None);
-        assert_eq!(second("# Größe\nsasl.jaas.config=p\\u00e4ss".as_bytes()), None);
     }
 }

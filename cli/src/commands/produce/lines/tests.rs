@@ -93,7 +93,7 @@ fn splits_key_at_first_separator() {
 #[test]
 fn reports_unsupported_encodings_and_line_endings() {
     for (text, options) in [(JSON, json()), (CSV, keyed(",")), (CSV, InputOptions::default())] {
-        for text in [text.to_owned(), format!("\u{feff}{text}"), format!("\u{feff}名{text}")] {
+        for text in [format!("\u{feff}{text}"), format!("\u{feff}名{text}")] {
             let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
             assert_eq!(parse(&little, &options).unwrap_err(), UTF16, "{text:?}");
@@ -110,7 +110,7 @@ fn reports_unsupported_encodings_and_line_endings() {
 fn preserves_suspicious_values_and_warns_once() {
     let cases: [(&[u8], &[u8], &str); 8] = [
         (b"1,Zo\xeb\n2,Bj\xf6rn\n", b"Zo\xeb", "ISO 8859-1"),
-        (b"\xff\xfe,a\x00\n", b"a\x00", "not UTF-8"),
+        (b"\xff\xfd,a\x00\n", b"a\x00", "not UTF-8"),
         (b"1,a\r2,b\r\n", b"a\r2,b", "carriage return"),
         (b"1,Ann \r\n2,Bo\t\n", b"Ann ", "trailing whitespace"),
         (b"1\x00,\x00a\x00", b"\x00a\x00", "UTF-16"),

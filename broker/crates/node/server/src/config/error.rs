@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use barnabas_metadata::config::ConfigError;
-use barnabas_properties::{EncodingError, SyntaxError};
+use barnabas_properties::SyntaxError;
 use thiserror::Error;
 
 /// The source of a setting.
@@ -37,14 +37,6 @@ pub enum SettingsError {
         /// The I/O error.
         source: std::io::Error,
     },
-    /// The file is not text in a supported encoding.
-    #[error("{}: {source}", path.display())]
-    Encoding {
-        /// The file that could not be decoded.
-        path: PathBuf,
-        /// The decoding error.
-        source: EncodingError,
-    },
     /// A required config is not set.
     #[error("Missing required configuration {name}: set it {place}")]
     Missing {
@@ -53,7 +45,7 @@ pub enum SettingsError {
         /// Where to set it: the file, or the environment variable.
         place: String,
     },
-    /// The file is not a properties file.
+    /// The file is not text, or not a properties file.
     #[error("{}: {source}", path.display())]
     Syntax {
         /// The file that could not be parsed.

@@ -54,7 +54,6 @@ fn variants(text: &str) -> Vec<Vec<u8>> {
         text.replace('\n', "\r").into(),
         text.replace('\n', " \t\n").into(),
         text.trim_end().into(),
-        text.chars().map(|character| u8::try_from(character).expect("ISO 8859-1")).collect(),
     ]
 }
 
@@ -69,9 +68,10 @@ fn ignores_encoding_line_endings_and_trailing_whitespace() {
         assert_eq!(config.file(), expected.file());
         assert!(config.sasl.listeners["CLIENT"].passwords["node"].is("hunter2"));
     }
-    let error =
-        load(b"node.id=1\n\0", b"").expect_err("binary file should be rejected").to_string();
-    assert!(error.contains("server.properties: line 2") && error.contains("UTF-8"), "{error}");
+    for bytes in [&b"node.id=1\n\0"[..], b"# Gr\xf6\xdfe\nbroker.rack=Z\xfcrich"] {
+        let error = load(bytes, b"").expect_err("file should be rejected").to_string();
+        assert!(error.contains("server.properties: line 2") && error.contains("UTF-8"), "{error}");
+    }
 }
 
 #[test]

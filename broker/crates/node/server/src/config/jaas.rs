@@ -5,7 +5,7 @@ use std::path::Path;
 use barnabas_properties::{JaasFile, JavaOptions};
 use barnabas_security::sasl::LoginModule;
 
-use super::text::read_text;
+use super::text::read_for_parser;
 
 const SERVER_SECTION: &str = "KafkaServer";
 
@@ -20,7 +20,7 @@ impl ServerJaas {
     /// Reads the JAAS file set in `options`, if any.
     pub(super) fn read(options: &JavaOptions) -> Option<Self> {
         let path = options.jaas_path()?;
-        let text = read_text(Path::new(path)).map_err(|error| error.to_string());
+        let text = read_for_parser(Path::new(path)).map_err(|error| error.to_string());
         let file = text.and_then(|text| {
             JaasFile::parse(&text, options).map_err(|error| format!("{path}: {error}"))
         });

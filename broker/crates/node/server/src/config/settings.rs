@@ -8,11 +8,11 @@ use barnabas_metadata::config::{
     ConfigError, ConfigType, Scope, Value, canonical, check, definition, find,
     foreign_config_reason, lookup, repeated_items,
 };
-use barnabas_properties::{JavaOptions, broken_continuation, decode, decode_as_java};
+use barnabas_properties::{JavaOptions, broken_continuation};
 
 use super::error::{Origin, SettingsError};
 use super::jaas::ServerJaas;
-use super::text::read_bytes;
+use super::text::read_for_parser;
 
 /// A system property in Apache Kafka, and a config here.
 const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
@@ -69,7 +69,7 @@ impl Settings {
         self.rejected.iter().flatten()
     }
 
-    /// Reads a properties file in UTF-8, ISO 8859-1 or UTF-16.
+    /// Reads a properties file in UTF-8 or UTF-16.
     ///
     /// # Errors
     /// [`SettingsError`], with file and line.
@@ -82,16 +82,7 @@ impl Settings {
     /// # Errors
     /// [`SettingsError`], with file and line.
     pub fn with_file(self, path: &Path) -> Result<Self, SettingsError> {
-        let bytes = read_bytes(path)?;
-        let encoding = |source| SettingsError::Encoding { path: path.to_owned(), source };
-        let text = decode(&bytes).map_err(encoding)?;
-        let mut settings = self.with(&text, path)?;
-        let as_java = decode_as_java(&bytes).map_err(encoding)?;
-        let [properties, java_properties] =
-            [text, as_java].map(|text| barnabas_properties::parse(&text));
-        let pairs = properties.into_iter().flatten().zip(java_properties.into_iter().flatten());
-        settings.utf8 = pairs.filter(|(a, b)| a.value != b.value).map(|(a, _)| a.name).collect();
-        Ok(settings)
+        self.with(&read_for_parser(path)?, path)
     }
 
     /// Parses the text of a properties file.
@@ -118,6 +109,9 @@ impl Settings {
                     None => error,
                 }
             })?;
+            if !property.is_ascii {
+                settings.utf8.insert(property.name);
+            }
         }
         Ok(settings)
     }

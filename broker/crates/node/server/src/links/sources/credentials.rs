@@ -66,7 +66,7 @@ impl SourceCredentials {
         let dir = dir.ok_or_else(|| Invalid(format!("set {DIR_CONFIG} on every broker")))?;
         let file = format!("{name}.properties");
         let bytes = read_inside(dir, &dir.path.join(&file), &file)?;
-        if let Some(line) = broken_continuation(&decode(&bytes)?) {
+        if let Some(line) = broken_continuation(&decode(&bytes)) {
             let text = format!("line {line} has whitespace after its final backslash: remove it");
             return Err(Invalid(text));
         }
