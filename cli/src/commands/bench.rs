@@ -1,7 +1,6 @@
 //! `barnabas bench`: throughput and latency benchmarks.
 
 mod arrivals;
-mod histogram;
 mod schedule;
 mod tally;
 mod writer;

@@ -2,18 +2,26 @@
 
 use std::time::Duration;
 
+use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-use super::histogram::Histogram;
 use crate::output::{Report, Table};
 
 /// Totals of the produced or consumed records.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Tally {
     pub records: u64,
     bytes: u64,
     /// In µs.
-    latencies: Histogram,
+    latencies: Histogram<u64>,
+}
+
+impl Default for Tally {
+    fn default() -> Self {
+        #[expect(clippy::expect_used, reason = "the bounds are valid")]
+        let latencies = Histogram::new_with_max(u64::MAX, 3).expect("a valid histogram");
+        Self { records: 0, bytes: 0, latencies }
+    }
 }
 
 impl Tally {
@@ -22,16 +30,20 @@ impl Tally {
         self.records += 1;
         self.bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
         if let Some(latency_us) = latency_us {
-            self.latencies.add(latency_us);
+            self.latencies.saturating_record(latency_us);
         }
     }
 
     pub(super) fn report(&self, name: &str, elapsed: Duration) -> Report {
         let seconds = elapsed.as_secs_f64().max(0.001);
         let rounded = |value: f64| json!((value * 100.0).round() / 100.0);
-        let ms = |thousandths| -> Value {
-            let latency_us = self.latencies.quantile(thousandths);
-            latency_us.map_or(Value::Null, |latency_us| rounded(latency_us as f64 / 1000.0))
+        let ms = |quantile| -> Value {
+            let latency_us = self.latencies.value_at_quantile(quantile);
+            if self.latencies.is_empty() {
+                Value::Null
+            } else {
+                rounded(latency_us as f64 / 1000.0)
+            }
         };
         let mut table = Table::new(&[
             "name",
@@ -51,11 +63,11 @@ impl Tally {
             rounded(seconds),
             json!((self.records as f64 / seconds).round() as u64),
             rounded(self.bytes as f64 / seconds / f64::from(1 << 20)),
-            ms(500),
-            ms(950),
-            ms(990),
-            ms(999),
-            ms(1000),
+            ms(0.5),
+            ms(0.95),
+            ms(0.99),
+            ms(0.999),
+            ms(1.0),
         ]);
         Report::from_table("benchmarks", table)
     }

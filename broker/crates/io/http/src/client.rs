@@ -1,32 +1,12 @@
 //! Minimal HTTP client for single, small requests to configured endpoints.
 
-use std::fmt;
-use std::net::IpAddr;
-
 use hyper::body::Bytes;
-use hyper::header::{
-    ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, InvalidHeaderValue, LOCATION,
-    USER_AGENT,
-};
-use hyper::{Method, Request, StatusCode, Uri};
+use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, LOCATION, USER_AGENT};
+use hyper::{Method, Request, StatusCode};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::exchange::{BodyError, Connection};
-
-/// An HTTP or HTTPS URL.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Url {
-    /// Whether the connection is encrypted, as for `https`.
-    pub is_encrypted: bool,
-    /// A name or an address, without brackets.
-    pub host: String,
-    /// The port in the URL; without one, 443 for `https` and 80 for `http`.
-    pub port: u16,
-    /// Host and port as they were written.
-    authority: String,
-    /// Path and query.
-    target: Uri,
-}
+pub use crate::url::Url;
 
 /// Error from [`get`] or [`submit`].
 #[derive(Debug, thiserror::Error)]
@@ -87,95 +67,6 @@ impl From<hyper::Error> for PostError {
 
 fn hint(status: &StatusCode) -> &'static str {
     if status.is_redirection() { ": redirects are not followed" } else { "" }
-}
-
-impl Url {
-    /// Parses an `http` or `https` URL. Returns `None` for other schemes and for URLs with
-    /// userinfo.
-    #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
-        let uri: Uri = text.parse().ok()?;
-        let is_encrypted = match uri.scheme_str()? {
-            "https" => true,
-            "http" => false,
-            _ => return None,
-        };
-        let authority = uri.authority()?.as_str().to_owned();
-        if authority.contains('@') {
-            return None;
-        }
-        let host = uri.host()?.trim_start_matches('[').trim_end_matches(']').to_owned();
-        let port = uri.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 });
-        let target = uri.path_and_query().map_or("/", |target| target.as_str()).parse().ok()?;
-        (!host.is_empty()).then_some(Self { is_encrypted, host, port, authority, target })
-    }
-
-    /// Whether the host is `localhost` or a loopback address.
-    #[must_use]
-    pub fn is_local(&self) -> bool {
-        let address: Option<IpAddr> = self.host.parse().ok();
-        address.map_or(self.host == "localhost", |address| address.is_loopback())
-    }
-
-    /// Whether scheme, host and port are the same (RFC 6454).
-    #[must_use]
-    pub fn has_origin_of(&self, other: &Self) -> bool {
-        (self.is_encrypted, self.port) == (other.is_encrypted, other.port)
-            && self.host.eq_ignore_ascii_case(&other.host)
-    }
-
-    /// Whether both URLs have the same origin, path and query.
-    #[must_use]
-    pub fn is_same_as(&self, other: &Self) -> bool {
-        self.has_origin_of(other) && self.target == other.target
-    }
-
-    /// Resolves the `Location` of a redirect against this URL (RFC 3986 5.2).
-    fn join(&self, location: &str) -> Option<Self> {
-        let location = location.split('#').next()?;
-        let (path, query) = location.split_at(location.find('?').unwrap_or(location.len()));
-        let scheme = self.scheme();
-        if path.split('/').next()?.contains(':') {
-            return Self::parse(location);
-        }
-        if path.starts_with("//") {
-            return Self::parse(&format!("{scheme}:{location}"));
-        }
-        let base = self.target.path();
-        let path = match path.chars().next() {
-            None => base.to_owned(),
-            Some('/') => path.to_owned(),
-            Some(_) => format!("{}/{path}", base.rsplit_once('/')?.0),
-        };
-        Self::parse(&format!("{scheme}://{}{}{query}", self.authority, remove_dot_segments(&path)))
-    }
-
-    fn scheme(&self) -> &'static str {
-        if self.is_encrypted { "https" } else { "http" }
-    }
-}
-
-/// Resolves `.` and `..` in an absolute path.
-fn remove_dot_segments(path: &str) -> String {
-    let mut segments = Vec::new();
-    for segment in path.split('/').skip(1) {
-        match segment {
-            "." => {}
-            ".." => segments.truncate(segments.len().saturating_sub(1)),
-            _ => segments.push(segment),
-        }
-    }
-    if path.ends_with("/.") || path.ends_with("/..") {
-        segments.push("");
-    }
-    format!("/{}", segments.join("/"))
-}
-
-/// Omits the query.
-impl fmt::Display for Url {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}://{}{}", self.scheme(), self.authority, self.target.path())
-    }
 }
 
 /// Sends a GET over an open connection and returns a body of at most `max_bytes`. `token` is sent
@@ -291,12 +182,12 @@ where
 }
 
 /// Builds a request with the common headers.
-fn build_request<B>(method: Method, url: &Url, body: B) -> Result<Request<B>, InvalidHeaderValue> {
+fn build_request<B>(method: Method, url: &Url, body: B) -> hyper::http::Result<Request<B>> {
     let mut request = Request::new(body);
     *request.method_mut() = method;
-    *request.uri_mut() = url.target.clone();
+    *request.uri_mut() = url.target().parse()?;
     let headers = request.headers_mut();
-    headers.insert(HOST, HeaderValue::from_str(&url.authority)?);
+    headers.insert(HOST, HeaderValue::from_str(url.authority())?);
     headers.insert(ACCEPT, HeaderValue::from_static("*/*"));
     headers.insert(USER_AGENT, HeaderValue::from_static("barnabas"));
     Ok(request)
@@ -408,40 +299,6 @@ mod tests {
             "content-length: 3",
         ] {
             assert!(request.contains(&format!("{header}\r\n")), "{header}: {request}");
-        }
-    }
-
-    #[test]
-    fn resolves_relative_redirects() {
-        let base = Url::parse("https://a.test:8443/b/c/d?q").expect("URL should parse");
-        for (location, expected) in [
-            ("http://x.test/y?z", "http://x.test/y?z"),
-            ("//x.test/y", "https://x.test/y"),
-            ("/y?z=a:b#part", "https://a.test:8443/y?z=a:b"),
-            ("?z", "https://a.test:8443/b/c/d?z"),
-            ("y/", "https://a.test:8443/b/c/y/"),
-            ("./../y", "https://a.test:8443/b/y"),
-            ("..", "https://a.test:8443/b/"),
-            ("../../../y", "https://a.test:8443/y"),
-        ] {
-            assert_eq!(base.join(location), Url::parse(expected), "{location}");
-        }
-        assert_eq!(base.join("//user@x.test/"), None);
-    }
-
-    #[test]
-    fn parses_only_http_urls_without_userinfo() {
-        let url =
-            Url::parse("https://issuer.example.com/keys?key=secret").expect("URL should parse");
-        assert_eq!((url.is_encrypted, url.port, url.is_local()), (true, 443, false));
-        assert_eq!(url.to_string(), "https://issuer.example.com/keys");
-        for local in ["http://localhost:81", "http://127.0.0.9/", "http://[::1]:81/keys"] {
-            assert!(Url::parse(local).expect("URL should parse").is_local(), "{local}");
-        }
-        for other in
-            ["", "keys", "/keys", "file:///keys", "ftp://a/b", "https://u:p@a/b", "http://"]
-        {
-            assert_eq!(Url::parse(other), None, "{other}");
         }
     }
 }

@@ -6,6 +6,7 @@
 pub mod client;
 pub mod exchange;
 pub mod proxy;
+mod url;
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind::AddrInUse};

@@ -1,16 +1,19 @@
 //! HTTPS requests through the HTTP proxy in `HTTPS_PROXY` (`CONNECT`, RFC 9110 9.3.6).
 
+use std::future::ready;
 use std::io;
 
+use hyper::Uri;
 use hyper::header::HeaderValue;
-use hyper::{StatusCode, Uri};
+use hyper::http::uri::InvalidUri;
+use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::proxy::matcher::Matcher;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tower::{Service, service_fn};
 
 use crate::client::Url;
 
-/// Largest head of a proxy's response, bytes.
-const HEAD_BYTES_MAX: usize = 16 << 10;
 /// Kubernetes Services, whose names a proxy outside the cluster cannot resolve.
 const CLUSTER_DOMAINS: &str = ".svc,.cluster.local";
 
@@ -48,15 +51,9 @@ pub enum ProxyError {
     /// The proxy cannot be reached, or the connection broke.
     #[error("the connection to the proxy in HTTPS_PROXY failed: {0}")]
     Io(#[from] io::Error),
-    /// The proxy rejected the `CONNECT` request.
-    #[error(
-        "the proxy responded with {0}: check HTTPS_PROXY and its credentials, or add the host to \
-         NO_PROXY"
-    )]
-    Status(StatusCode),
-    /// The response is not HTTP, or too long.
-    #[error("HTTPS_PROXY names no HTTP proxy: its response is malformed")]
-    Malformed,
+    /// The proxy rejected the `CONNECT` request, or is not an HTTP proxy.
+    #[error("{0}: check HTTPS_PROXY and its credentials, or add the host to NO_PROXY")]
+    Tunnel(Box<dyn std::error::Error + Send + Sync>),
 }
 
 impl Proxies {
@@ -91,8 +88,7 @@ impl Proxies {
     pub fn for_url(&self, url: &Url) -> Result<Option<&Proxy>, ProxyError> {
         let rules = self.0.as_ref().filter(|_| url.is_encrypted && !url.is_local());
         let Some(rules) = rules else { return Ok(None) };
-        let target = format!("https://{}", host_and_port(url)).parse::<Uri>();
-        if target.is_ok_and(|target| rules.hosts.intercept(&target).is_none()) {
+        if origin(url).is_ok_and(|target| rules.hosts.intercept(&target).is_none()) {
             return Ok(None);
         }
         rules.proxy.as_ref().map(Some).ok_or(ProxyError::Unsupported)
@@ -112,53 +108,37 @@ impl Proxy {
     ///
     /// # Errors
     /// [`ProxyError`].
-    pub async fn tunnel<S>(&self, stream: &mut S, url: &Url) -> Result<(), ProxyError>
+    pub async fn tunnel<S>(&self, stream: S, url: &Url) -> Result<S, ProxyError>
     where
-        S: AsyncRead + AsyncWrite + Send + Unpin,
+        S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     {
-        let target = host_and_port(url);
-        let mut request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n").into_bytes();
+        let target = origin(url).map_err(|error| ProxyError::Tunnel(error.into()))?;
+        let mut stream = Some(TokioIo::new(stream));
+        // The tunnel asks for one connection, which is open already.
+        let connect = move |_: Uri| ready(stream.take().ok_or_else(|| io::Error::other("in use")));
+        let mut tunnel = Tunnel::new(Uri::default(), service_fn(connect));
         if let Some(authorization) = &self.authorization {
-            request.extend_from_slice(b"Proxy-Authorization: ");
-            request.extend_from_slice(authorization.as_bytes());
-            request.extend_from_slice(b"\r\n");
+            tunnel = tunnel.with_auth(authorization.clone());
         }
-        request.extend_from_slice(b"\r\n");
-        stream.write_all(&request).await?;
-        stream.flush().await?;
-        // Read one byte at a time to avoid consuming tunneled data.
-        let mut head = Vec::new();
-        while !head.ends_with(b"\r\n\r\n") && !head.ends_with(b"\n\n") {
-            if head.len() == HEAD_BYTES_MAX {
-                return Err(ProxyError::Malformed);
-            }
-            head.push(stream.read_u8().await?);
-        }
-        match status(&head).ok_or(ProxyError::Malformed)? {
-            status if status.is_success() => Ok(()),
-            status => Err(ProxyError::Status(status)),
-        }
+        let opened = tunnel.call(target).await;
+        opened.map(TokioIo::into_inner).map_err(|error| ProxyError::Tunnel(error.into()))
     }
 }
 
-fn host_and_port(url: &Url) -> String {
-    let Url { host, port, .. } = url;
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
-
-fn status(head: &[u8]) -> Option<StatusCode> {
-    let code = head.strip_prefix(b"HTTP/1.")?.split(u8::is_ascii_whitespace).nth(1)?;
-    StatusCode::from_bytes(code).ok()
+fn origin(url: &Url) -> Result<Uri, InvalidUri> {
+    format!("https://{}", url.authority()).parse()
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
     use super::*;
 
     const PROXY: &str = "http://ann:hunter%32@proxy.test:3128";
 
     fn proxy_of(proxies: &Proxies, url: &str) -> Option<String> {
-        proxies.for_url(&Url::parse(url).unwrap()).unwrap().map(|proxy| host_and_port(&proxy.url))
+        proxies.for_url(&Url::parse(url).unwrap()).unwrap().map(|it| it.url.authority().to_owned())
     }
 
     #[test]
@@ -196,36 +176,37 @@ mod tests {
         }
     }
 
-    /// Returns the result, the request, and what is left to read in the tunnel.
-    async fn connect(response: &str) -> (Result<(), ProxyError>, String, String) {
-        let (mut near, mut far) = tokio::io::duplex(2 * HEAD_BYTES_MAX);
+    /// Returns the result, and everything that the proxy received.
+    async fn connect(response: &str) -> (Result<(), ProxyError>, String) {
+        let (near, mut far) = tokio::io::duplex(64 << 10);
         far.write_all(response.as_bytes()).await.unwrap();
         far.shutdown().await.unwrap();
         let url = Url::parse("https://issuer.test/keys").unwrap();
-        let result = Proxy::parse(PROXY).unwrap().tunnel(&mut near, &url).await;
-        let (mut request, mut rest) = (String::new(), String::new());
-        near.read_to_string(&mut rest).await.unwrap();
-        drop(near);
-        far.read_to_string(&mut request).await.unwrap();
-        (result, request, rest)
+        let result = match Proxy::parse(PROXY).unwrap().tunnel(near, &url).await {
+            Ok(mut tunnel) => tunnel.write_all(b"hello").await.map_err(ProxyError::Io),
+            Err(error) => Err(error),
+        };
+        let mut received = String::new();
+        far.read_to_string(&mut received).await.unwrap();
+        (result, received)
     }
 
     #[tokio::test]
     async fn opens_tunnel_or_reports_cause() {
-        let (result, request, rest) = connect("HTTP/1.0 200 OK\r\nVia: a\r\n\r\nhello").await;
+        let (result, received) = connect("HTTP/1.0 200 OK\r\nVia: a\r\n\r\n").await;
         result.unwrap();
         let expected = "CONNECT issuer.test:443 HTTP/1.1\r\nHost: issuer.test:443\r\n\
-            Proxy-Authorization: Basic YW5uOmh1bnRlcjI=\r\n\r\n";
-        assert_eq!((request.as_str(), rest.as_str()), (expected, "hello"));
-        let endless = "a".repeat(HEAD_BYTES_MAX + 1);
+            Proxy-Authorization: Basic YW5uOmh1bnRlcjI=\r\n\r\nhello";
+        assert_eq!(received, expected);
+        let endless = format!("HTTP/1.1 200 OK\r\nVia: {}", "a".repeat(16 << 10));
         for (response, expected) in [
-            ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "407"),
-            ("SSH-2.0\r\n\r\n", "malformed"),
-            (endless.as_str(), "malformed"),
-            ("HTTP/1.1 200", "failed"),
+            ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "authorization required"),
+            ("SSH-2.0\r\n\r\n", "unsuccessful"),
+            (endless.as_str(), "too long"),
+            ("HTTP/1.1 200", "end of file"),
         ] {
             let error = connect(response).await.0.unwrap_err().to_string();
-            assert!(error.contains(expected), "{error}");
+            assert!(error.contains(expected) && error.contains("HTTPS_PROXY"), "{error}");
         }
     }
 }

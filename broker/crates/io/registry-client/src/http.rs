@@ -57,8 +57,8 @@ impl HttpTransport {
         let separator = if query.is_empty() { "" } else { "?" };
         let mut builder = hyper::Request::builder()
             .method(method)
-            .uri(format!("{}{path}{separator}{query}", self.url.path))
-            .header(HOST, &self.url.authority)
+            .uri(format!("{}{path}{separator}{query}", self.url.path()))
+            .header(HOST, self.url.authority())
             .header(ACCEPT, format!("{MEDIA_TYPE}, application/json"))
             .header(USER_AGENT, concat!("barnabas/", env!("CARGO_PKG_VERSION")));
         if !body.is_empty() {

@@ -302,7 +302,7 @@ impl CodeFlow {
         let body = body.map_err(|error| error.to_string())?;
         let document: Value = serde_json::from_slice(&body).unwrap_or_default();
         let issuer = document["issuer"].as_str().unwrap_or_default();
-        let is_own = discovery_url(issuer).is_some_and(|it| it.is_same_as(self.issuer.url()));
+        let is_own = discovery_url(issuer).as_ref() == Some(self.issuer.url());
         if !is_own && self.token_issuer.as_deref() != Some(issuer) {
             return Err(format!(
                 "the document names the issuer \"{issuer:.200}\": check console.oidc.issuer and \

@@ -132,7 +132,7 @@ impl IssuerClient {
 
     /// Whether the issuer may name `url` as one of its endpoints.
     pub(crate) fn allows(&self, url: &Url) -> bool {
-        let is_listed = self.allowed_urls.iter().any(|allowed| allowed.is_same_as(url));
+        let is_listed = self.allowed_urls.contains(url);
         url.has_origin_of(&self.url) || (is_listed && url.is_encrypted == self.url.is_encrypted)
     }
 
@@ -184,7 +184,7 @@ impl IssuerClient {
         if self.allowed_urls.is_empty() {
             return Err(BadRedirect::Disabled);
         }
-        if !self.allowed_urls.iter().any(|allowed| allowed.is_same_as(to)) {
+        if !self.allowed_urls.contains(to) {
             return Err(BadRedirect::NotAllowed);
         }
         if redirects > REDIRECTS_MAX { Err(BadRedirect::TooMany) } else { Ok(()) }
@@ -223,8 +223,7 @@ impl IssuerClient {
         url: &Url,
     ) -> Result<Box<dyn PeerStream>, IssuerError> {
         let dialed = self.dialer.dial(&proxy.url.host, proxy.url.port).await;
-        let mut stream = dialed.map_err(ProxyError::Io)?;
-        proxy.tunnel(&mut stream, url).await?;
+        let stream = proxy.tunnel(dialed.map_err(ProxyError::Io)?, url).await?;
         Ok(self.encrypt(stream, url).await?)
     }
 

@@ -13,30 +13,8 @@ pub fn nearest<'a>(name: &str, candidates: impl Iterator<Item = &'a str>) -> Opt
     candidates
         // Skip candidates whose length alone rules them out.
         .filter(|candidate| close(candidate.len().abs_diff(name.len()), candidate))
-        .map(|candidate| (distance(&normal, candidate), candidate))
+        .map(|candidate| (strsim::osa_distance(&normal, candidate), candidate))
         .min_by_key(|(distance, candidate)| (*distance, *candidate))
         .filter(|(distance, candidate)| close(*distance, candidate))
         .map(|(_, candidate)| candidate)
-}
-
-/// The edit distance: insertions, deletions, substitutions and adjacent transpositions.
-fn distance(from: &str, to: &str) -> usize {
-    let (from, to) = (from.as_bytes(), to.as_bytes());
-    let mut before = vec![0; to.len() + 1];
-    let mut previous: Vec<usize> = (0..=to.len()).collect();
-    let mut current = before.clone();
-    for (i, a) in from.iter().enumerate() {
-        current[0] = i + 1;
-        for (j, b) in to.iter().enumerate() {
-            let substitute = previous[j] + usize::from(a != b);
-            let mut best = substitute.min(previous[j + 1] + 1).min(current[j] + 1);
-            if i > 0 && j > 0 && *a == to[j - 1] && from[i - 1] == *b {
-                best = best.min(before[j - 1] + 1);
-            }
-            current[j + 1] = best;
-        }
-        std::mem::swap(&mut before, &mut previous);
-        std::mem::swap(&mut previous, &mut current);
-    }
-    previous[to.len()]
 }

@@ -163,5 +163,8 @@ async fn falls_back_to_direct_connection() {
         assert!(requests.iter().any(|head| head.starts_with("a.test GET /start ")), "{requests:?}");
     }
     let error = follow(DOCUMENT, "https://c.test/final", "denying.test:3128").await.0.unwrap_err();
-    assert!(error.contains("403") && error.contains("certificate"), "{error}");
+    assert!(
+        error.contains("unsuccessful: check HTTPS_PROXY") && error.contains("certificate"),
+        "{error}"
+    );
 }
