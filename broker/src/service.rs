@@ -211,11 +211,11 @@ impl Service {
         port: Option<u16>,
         actions: &[Action],
     ) -> io::Result<SocketAddr> {
-        let (node, listeners) = (Arc::clone(&self.node), &self.http_apis.listeners);
+        let listeners = &self.http_apis.listeners;
         let actions = actions.iter().copied().collect();
-        let services = console::services("Development broker", actions, &node, listeners);
+        let services = console::services("Development broker", actions, &self.node, listeners);
         let (caller, stopped) = (listeners.dev_page_caller(), self.stop.subscribe());
-        let (address, served) = services.serve_dev_page(port, caller, node, stopped).await?;
+        let (address, served) = services.serve_dev_page(port, caller, stopped).await?;
         self.tasks.spawn(served);
         Ok(address)
     }

@@ -82,7 +82,6 @@ fn serves_developer_page_unless_secured() {
     let dev = Process::dev(&data);
     let page = dev.page().expect("broker should print the web UI address");
     assert!(http::get(page, "/").contains("<title>Barnabas</title>"));
-    assert!(http::get(page, "/api/topics").contains("\"topics\":[]"));
     assert!(http::get(page, "/api/cluster").contains(&dev.kafka().to_string()));
     assert!(http::get(page, "/api/features").contains("\"actions\":[]"));
     drop(dev);

@@ -126,9 +126,9 @@ impl Host for CliHost {
         })
     }
 
-    fn endpoint<'a>(&'a self, name: &'a str) -> Query<'a, String> {
+    fn connect(&self) -> Query<'_, String> {
         Box::pin(async move {
-            let namespace = self.namespace.as_ref().filter(|_| name == "connect");
+            let namespace = self.namespace.as_ref();
             let namespace = namespace.ok_or_else(|| SourceError::not_found("Endpoint"))?;
             let cluster = self.resource.iter().flatten().next().map(|(_, name)| name.as_str());
             let found = timed(namespace.connect_resources(cluster).map(Ok)).await;

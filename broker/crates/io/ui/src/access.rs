@@ -77,9 +77,9 @@ mod tests {
         for (path, site, expected) in [
             ("/", "cross-site", 200),
             ("/", "none", 200),
-            ("/api/topics", "same-origin", 200),
-            ("/api/topics", "cross-site", 403),
-            ("/api/groups", "same-site", 403),
+            ("/api/cluster", "same-origin", 200),
+            ("/api/cluster", "cross-site", 403),
+            ("/api/acls", "same-site", 403),
         ] {
             let headers = [HOST, ("sec-fetch-site", site)];
             assert_eq!(status(&Access::Open, path, &headers), expected, "{path} {site}");

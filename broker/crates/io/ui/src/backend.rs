@@ -54,8 +54,8 @@ pub trait Host: Send + Sync {
         false
     }
 
-    /// The JSON of `/api/connect`, `/api/topics` or `/api/groups`, by the last path segment.
-    fn endpoint<'a>(&'a self, _name: &'a str) -> Query<'a, String> {
+    /// The JSON of `/api/connect`.
+    fn connect(&self) -> Query<'_, String> {
         Box::pin(async { Err(SourceError::not_found("Endpoint")) })
     }
 

@@ -166,7 +166,7 @@ impl Ui {
             Handler::Tenants => self.queue(json(tenants::list(client))),
             Handler::Links => self.queue(json(links::list(client, query.link.as_deref()))),
             Handler::Backups => self.queue(json(backups::list(client))),
-            Handler::Host(endpoint) => self.queue(backend.host.endpoint(endpoint)),
+            Handler::Connect => self.queue(backend.host.connect()),
             Handler::PreviewProduce => json(actions::preview_produce(backend, parse(body)?)),
             Handler::Produce => json(actions::produce(backend, parse(body)?)),
             Handler::PreviewResend => json(actions::preview_resend(backend, parse(body)?)),

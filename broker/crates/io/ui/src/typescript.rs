@@ -38,7 +38,7 @@ impl Declarations {
     /// `None` for the routes that the front end does not use, or whose host defines them.
     fn of(&mut self, handler: Handler) -> Option<String> {
         Some(match handler {
-            Handler::Routes | Handler::Host(_) => return None,
+            Handler::Routes | Handler::Connect => return None,
             Handler::Features => self.route::<(), service::Features<'_>>(),
             Handler::Cluster => self.route::<(), summary::ClusterSummary<'_>>(),
             Handler::BrokerConfigs | Handler::TopicConfigs => {

@@ -41,7 +41,7 @@ impl Console {
 
     fn ui(&self, caller: Caller) -> Arc<Ui> {
         let key = CallerKey::new(caller.principal(), caller.address());
-        let new = || self.services.ui(caller, Arc::clone(&self.limits), None);
+        let new = || self.services.ui(caller, Arc::clone(&self.limits), true);
         self.cache.lock().unpoisoned().get(key, Instant::now(), new)
     }
 

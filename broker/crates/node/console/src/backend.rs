@@ -8,15 +8,12 @@ use std::time::Duration;
 
 use barnabas_client::ResponseBudget;
 use barnabas_client::cluster::{Client, ClientConfig};
-use barnabas_dev_page::{PageSource, summary};
 use barnabas_http_api::{Api, ApiKind, Caller, ClusterAccess};
 use barnabas_registry_client::RegistryClient;
 use barnabas_runtime::Clock;
 use barnabas_runtime::cpu::{CpuPool, THREAD_MEMORY_BYTES};
 use barnabas_runtime::fair::Account;
-use barnabas_ui::{
-    Access, Action, Backend, Host, Managed, Query, ScanLimits, Schemas, SourceError, Ui,
-};
+use barnabas_ui::{Access, Action, Backend, Host, Managed, ScanLimits, Schemas, Ui};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
@@ -50,8 +47,8 @@ struct BrokerHost {
     clock: Arc<dyn Clock>,
     cpu: CpuPool,
     has_controller: Arc<dyn Fn() -> bool + Send + Sync>,
-    /// Bypasses ACLs, so only the developer page has it.
-    summaries: Option<Arc<dyn PageSource>>,
+    /// False for the developer page.
+    is_shared: bool,
 }
 
 impl Services {
@@ -65,23 +62,17 @@ impl Services {
         self,
         port: Option<u16>,
         caller: Caller,
-        summaries: Arc<dyn PageSource>,
         mut stop: watch::Receiver<bool>,
     ) -> io::Result<(SocketAddr, BoxFuture<'static, ()>)> {
         let stopped = async move {
             // The sender is dropped when the node stops.
             let _ = stop.wait_for(|stop| *stop).await;
         };
-        let ui = self.ui(caller, Arc::default(), Some(summaries));
+        let ui = self.ui(caller, Arc::default(), false);
         barnabas_ui::serve(port, ui, Access::Open, Box::pin(stopped)).await
     }
 
-    pub(crate) fn ui(
-        &self,
-        caller: Caller,
-        limits: Arc<ScanLimits>,
-        summaries: Option<Arc<dyn PageSource>>,
-    ) -> Ui {
+    pub(crate) fn ui(&self, caller: Caller, limits: Arc<ScanLimits>, is_shared: bool) -> Ui {
         let (cluster, dialer) = (Arc::clone(&self.cluster), self.cluster.dialer(&caller));
         let connect = move |budget: Option<ResponseBudget>| {
             let client_id = ApiKind::Console.name();
@@ -103,7 +94,7 @@ impl Services {
             client: connect(None),
             connect: Box::new(connect),
             schemas,
-            host: Arc::new(BrokerHost { caller, clock, cpu, has_controller, summaries }),
+            host: Arc::new(BrokerHost { caller, clock, cpu, has_controller, is_shared }),
             limits,
             owner,
             actions: self.actions.clone(),
@@ -113,15 +104,6 @@ impl Services {
 }
 
 impl Host for BrokerHost {
-    fn endpoint<'a>(&'a self, name: &'a str) -> Query<'a, String> {
-        Box::pin(async move {
-            let unknown = || SourceError::not_found("Endpoint");
-            let node = self.summaries.as_ref().ok_or_else(unknown)?;
-            let json = summary(node, name).await.ok_or_else(unknown)?;
-            json.map_err(|error| SourceError::Unavailable(error.to_string()))
-        })
-    }
-
     fn audit(&self, action: &str, target: &str) {
         self.caller.audit_change(action, target);
     }
@@ -138,7 +120,7 @@ impl Host for BrokerHost {
 
     /// The shared console sees the inter-broker listener.
     fn hides_addresses(&self) -> bool {
-        self.summaries.is_none()
+        self.is_shared
     }
 
     fn wall_ms(&self) -> i64 {

@@ -51,7 +51,7 @@ pub async fn measure_lag(node: Arc<Node>) {
 
 /// Measures this broker's groups and updates the lag metrics.
 pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
-    let mut groups = collect_groups(node, usize::MAX).await;
+    let mut groups = collect_groups(node).await;
     let ends = ends(node, &groups).await;
     let now_ms = node.clock.monotonic_ms();
     meter.record(&ends, now_ms);
@@ -68,26 +68,16 @@ pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
     node.monitoring.metrics.lags.set(groups);
 }
 
-/// Measures up to `groups_max` groups once. Keeps no history, so the age of unread records is
-/// unavailable.
-pub async fn measure_some(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
-    let mut groups = collect_groups(node, groups_max).await;
-    let ends = ends(node, &groups).await;
-    LagMeter::default().measure(&mut groups, &ends, node.clock.monotonic_ms());
-    groups
-}
-
-/// Up to `groups_max` groups of this broker, with their offsets.
-async fn collect_groups(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
+/// The groups of this broker, with their offsets.
+async fn collect_groups(node: &Arc<Node>) -> Vec<GroupLag> {
     // Share group offsets are remote and may be slow to read. Read local offsets afterwards, so
     // that they are as fresh as the end offsets.
-    let mut shares = shares::topics(node, groups_max).await;
+    let mut shares = shares::topics(node).await;
     let mut groups: Vec<GroupLag> = Vec::new();
     for shard in node.coordinators.groups.all() {
         let mut last: Option<String> = None;
         loop {
-            let remaining = groups_max - groups.len();
-            let next = shard.progress(last.as_deref(), GROUPS_PER_YIELD.min(remaining));
+            let next = shard.progress(last.as_deref(), GROUPS_PER_YIELD);
             let Some(progress) = next.last() else { break };
             last = Some(progress.group.clone());
             groups.extend(next.into_iter().map(|progress| group(progress, &mut shares)));

@@ -24,7 +24,6 @@ pub mod lag;
 pub mod lifecycle;
 pub mod links;
 pub mod node;
-mod page_source;
 mod producer_ids;
 mod restore;
 mod share_states;

@@ -23,11 +23,11 @@ const PARTITIONS_MAX: usize = 20_000;
 
 type Summaries = BTreeMap<Partition, StateSummary>;
 
-/// Offsets by topic for up to `groups_max` share groups. A topic with an unknown partition offset
+/// Offsets by topic for up to [`GROUPS_MAX`] share groups. A topic with an unknown partition offset
 /// is omitted, since its totals would be wrong.
-pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<String, Vec<TopicLag>> {
+pub(super) async fn topics(node: &Arc<Node>) -> BTreeMap<String, Vec<TopicLag>> {
     let image = node.cluster.image.load_full();
-    let groups = groups(node, groups_max.min(GROUPS_MAX)).await;
+    let groups = groups(node).await;
     let mut summaries_by_group = summaries(node, &image, &groups).await;
     let with_topics = groups.into_iter().map(|(group, partitions)| {
         let summaries = summaries_by_group.remove(&group).unwrap_or_default();
@@ -45,10 +45,10 @@ pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<Stri
 }
 
 /// This broker's share groups, up to the group and partition limits.
-async fn groups(node: &Node, groups_max: usize) -> Vec<(String, Partitions)> {
+async fn groups(node: &Node) -> Vec<(String, Partitions)> {
     let (mut groups, mut remaining) = (Vec::new(), PARTITIONS_MAX);
     for shard in node.coordinators.groups.all() {
-        let next = shard.share_groups(groups_max - groups.len(), remaining);
+        let next = shard.share_groups(GROUPS_MAX - groups.len(), remaining);
         let partitions = next.iter().flat_map(|(_, partitions)| partitions.values());
         remaining -= partitions.map(BTreeSet::len).sum::<usize>();
         groups.extend(next);

@@ -32,8 +32,6 @@ const cases = (tenant, suffix = "new") => ({
   "GET /api/links": { status: 403 },
   "GET /api/backups": { status: 403 },
   "GET /api/connect": { status: 404 },
-  "GET /api/topics": { status: 404 },
-  "GET /api/groups": { status: 404 },
   "POST /api/actions/produce/preview": {
     body: { topic: `${tenant}.orders`, value: { text: "more" } }, shows: `${tenant}.orders-value`,
   },

@@ -4,7 +4,7 @@ use barnabas_records::{BatchOptions, Codec};
 use barnabas_wire::ErrorCode;
 use serde_json::{Value, json};
 
-use super::server::{self, TOPIC, batch};
+use super::server::{self, batch};
 use crate::support::{Broker, Page};
 
 const RECORDS: &str = "/api/topics/topic/records";
@@ -23,18 +23,11 @@ fn offsets(response: &Value) -> Vec<i64> {
 }
 
 #[tokio::test]
-async fn topics_and_their_newest_records_are_listed() {
+async fn newest_records_are_listed() {
     let server = server::start(1, &[]).await;
     let page = Page::for_node(&server.node).await;
     assert_eq!(page.json(RECORDS).await, json!({"records": [], "is_partial": false}));
     produce(&server, Codec::None, &[b"<b>first</b>", &[0xff, 0]]).await;
-    let topics = page.json("/api/topics").await;
-    assert_eq!(topics["left_out"], 0);
-    let topic = &topics["topics"][0];
-    assert_eq!(
-        (&topic["name"], &topic["partitions"], &topic["records"]),
-        (&json!(TOPIC), &json!(1), &json!(2))
-    );
     let newest = page.json(RECORDS).await;
     assert_eq!(offsets(&newest), [1, 0]);
     let values = [&newest["records"][0]["value"], &newest["records"][1]["value"]];
@@ -81,15 +74,15 @@ async fn serves_only_local_same_origin_requests() {
     for (request, headers, status) in [
         ("GET /", vec!["Host: example.com"], "403"),
         ("GET /", vec![], "403"),
-        ("GET /api/topics", vec![host_header, "Sec-Fetch-Site: cross-site"], "403"),
+        ("GET /api/cluster", vec![host_header, "Sec-Fetch-Site: cross-site"], "403"),
         ("GET /api/topics/absent/records", vec![host_header], "404"),
         ("GET /metrics", vec![host_header], "404"),
-        ("POST /api/topics", vec![host_header, "Content-Length: 0"], "405"),
+        ("POST /api/cluster", vec![host_header, "Content-Length: 0"], "405"),
     ] {
         let response = page.call(request, &headers).await;
         assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{request}: {response}");
     }
-    let topics = page.call("GET /api/topics", &[host_header]).await.to_lowercase();
-    assert!(topics.contains("cross-origin-resource-policy: same-origin"), "{topics}");
-    assert!(!topics.contains("access-control-allow-origin"), "{topics}");
+    let cluster = page.call("GET /api/cluster", &[host_header]).await.to_lowercase();
+    assert!(cluster.contains("cross-origin-resource-policy: same-origin"), "{cluster}");
+    assert!(!cluster.contains("access-control-allow-origin"), "{cluster}");
 }

@@ -5,11 +5,10 @@ use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_server::http::HttpServer;
 use barnabas_server::lag::measure;
 use barnabas_wire::ErrorCode;
-use serde_json::json;
 
 use super::broker::{self, TOPIC};
 use super::client::{commit, join, sync};
-use crate::support::{Broker, Page, replica};
+use crate::support::{Broker, replica};
 
 fn has(broker: &Broker, expected: &str) -> bool {
     broker.node.metrics().lines().any(|line| line == expected)
@@ -40,17 +39,6 @@ async fn lag_follows_committed_offset() {
         assert!(has(&broker, &format!("kafka_consumergroup_lag{labels} {lag}")));
         assert!(has(&broker, &format!("kafka_consumergroup_current_offset{labels} {offset}")));
     }
-}
-
-#[tokio::test]
-async fn dev_page_shows_lag() {
-    let broker = broker::loaded().await;
-    let page = Page::for_node(&broker.node).await;
-    assert_eq!(page.json("/api/groups").await, json!({"groups": [], "is_partial": false}));
-    produce_two(&broker);
-    assert_eq!(commit(&broker, "<i>reader</i>", TOPIC, 1).await, ErrorCode::NONE);
-    let line = json!({"group": "<i>reader</i>", "members": 0, "topic": TOPIC, "lag": 1});
-    assert_eq!(page.json("/api/groups").await["groups"], json!([line]));
 }
 
 #[tokio::test]

@@ -31,8 +31,8 @@ impl Page {
             cpu: node.cpu.clone(),
             has_controller: Arc::new(|| true),
         };
-        let (caller, node) = (listeners.dev_page_caller(), Arc::clone(node));
-        let served = services.serve_dev_page(Some(0), caller, node, stop.subscribe()).await;
+        let caller = listeners.dev_page_caller();
+        let served = services.serve_dev_page(Some(0), caller, stop.subscribe()).await;
         let (address, served) = served.unwrap();
         tokio::spawn(served);
         Self { address, _stop: stop }
