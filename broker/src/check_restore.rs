@@ -3,8 +3,8 @@
 use std::error::Error;
 use std::path::Path;
 
-use barnabas_backup::snapshot::SEALED_FILES_LABEL;
-use barnabas_backup::{BackupKey, KeyFileError};
+use barnabas_backup_core::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup_core::{BackupKey, KeyFileError};
 use barnabas_backup_store::{BackupReader, ReadError, UtcTime};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::Bucket;

@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use barnabas_backup::{Catalog, catalog_key};
+use barnabas_backup_core::{Catalog, catalog_key};
 use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::{Bucket, Condition, StoreError, StoreSettings};

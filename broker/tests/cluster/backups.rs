@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     BackupKey, Catalog, GenerationSummary, TopicBackup, catalog_key, unseal_files,
 };
 use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_generation, verify_topics};

@@ -1,6 +1,6 @@
 //! Describes and alters configs, with the commands that undo a change.
 
-use barnabas_backup::Retention;
+use barnabas_backup_core::Retention;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use barnabas_backup::{BackupKey, Catalog, Generation, partial_warning};
+use barnabas_backup_core::{BackupKey, Catalog, Generation, partial_warning};
 use barnabas_backup_store::{
     BackupReader, Depth, ReadError, Verification, verify_generation, verify_topics,
 };
@@ -333,7 +333,7 @@ fn failure(error: &ReadError) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_backup::{DeletedTopic, GenerationSummary, PartitionBackup, TopicBackup};
+    use barnabas_backup_core::{DeletedTopic, GenerationSummary, PartitionBackup, TopicBackup};
 
     use super::*;
     use crate::output::Format;

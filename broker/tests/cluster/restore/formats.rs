@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use barnabas_backup::{Catalog, catalog_key};
+use barnabas_backup_core::{Catalog, catalog_key};
 use barnabas_backup_store::{BackupReader, Depth, verify_generation};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
 use barnabas_records::{BatchOptions, RecordBatch};

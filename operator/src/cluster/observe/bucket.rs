@@ -31,7 +31,7 @@ pub(crate) async fn query(io: &dyn Io, target: &Target, observed: &Observed) -> 
         queries.push(async move {
             let (tiering, backup, restore) = tokio::join!(
                 fetch(io, pod, pool.broker.then_some(barnabas_tiering::status::PATH)),
-                fetch(io, pod, pool.broker.then_some(barnabas_backup::status::PATH)),
+                fetch(io, pod, pool.broker.then_some(barnabas_backup_core::status::PATH)),
                 fetch(io, pod, settings.source.is_some().then_some("/restore")),
             );
             NodeReport { id, tiering, backup, restore }

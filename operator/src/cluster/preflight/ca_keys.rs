@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::snapshot::SEALED_FILES_LABEL;
-use barnabas_backup::{BackupKey, unseal_files};
+use barnabas_backup_core::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup_core::{BackupKey, unseal_files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::api::core::v1::{Pod, Secret};

@@ -1,5 +1,5 @@
-use barnabas_backup::snapshot::SEALED_FILES_LABEL;
-use barnabas_backup::{BackupKey, seal_files};
+use barnabas_backup_core::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup_core::{BackupKey, seal_files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::ByteString;

@@ -1,6 +1,6 @@
 //! The state of a cluster's bucket, backups and restore.
 
-use barnabas_backup::BackupStatus;
+use barnabas_backup_core::BackupStatus;
 use barnabas_tiering::restore_status::RestoreStatus;
 use barnabas_tiering::status::TieringStatus;
 

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     Catalog, DeletedTopic, Generation, ObjectRef, Selection, TopicBackup, partial_warning,
 };
 use barnabas_metadata::LiveConfig;

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use barnabas_backup::ContentError;
+use barnabas_backup_core::ContentError;
 use barnabas_objects::StoreError;
 use barnabas_tiering::FormatError;
 

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     BackupKey, Catalog, DeletedTopic, Generation, GenerationSummary, Layer, ObjectRef, Part,
     Selection, SelectionOptions, TopicBackup, TopicList, catalog_key, partial_warning, snapshot,
 };
@@ -157,7 +157,7 @@ impl BackupReader {
         Ok(image)
     }
 
-    /// Reads the secret files without decrypting them. See [`barnabas_backup::unseal_files`].
+    /// Reads the secret files without decrypting them. See [`barnabas_backup_core::unseal_files`].
     pub async fn sealed_files(
         &self,
         summary: &GenerationSummary,

@@ -1,6 +1,6 @@
 //! Checks that the objects of a backup exist, and that a restore can load them.
 
-use barnabas_backup::{BackupKey, GenerationSummary, TopicBackup, unseal_files};
+use barnabas_backup_core::{BackupKey, GenerationSummary, TopicBackup, unseal_files};
 use barnabas_objects::Bucket;
 use barnabas_records::crc::crc32c;
 use barnabas_tiering::RemoteSegment;

@@ -310,8 +310,6 @@ mod tests {
                     }
                 }
                 name if path.is_dir() && logs(&path.join("src")) => {
-                    // The crate in node/link is barnabas-links.
-                    let name = if name == "link" { "links" } else { name };
                     found.insert(format!("barnabas_{}", name.replace('-', "_")));
                 }
                 _ => {}

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     Catalog, ContentError, Coverage, DeletedTopic, Generation, GenerationSummary, Running,
     TopicBackup, TopicList, generation_prefix, snapshot,
 };

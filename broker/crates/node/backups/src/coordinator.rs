@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     Catalog, Coverage, Part, Phase, Positions, Running, TopicList, generation_prefix,
 };
 use barnabas_metadata::{FormatVersion, Image};

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use barnabas_backup::{ContentError, KeyError, KeyFileError};
+use barnabas_backup_core::{ContentError, KeyError, KeyFileError};
 use barnabas_backup_store::ReadError;
 use barnabas_metadata::mixed::MixedClusterError;
 use barnabas_objects::StoreError;

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use barnabas_runtime::machine::inherit;
 use tokio::task::JoinSet;
 
-pub use barnabas_backup::status::PATH as STATUS_PATH;
+pub use barnabas_backup_core::status::PATH as STATUS_PATH;
 pub use service::{BackupSettings, Backups, Metadata};
 
 /// Spawns the tasks. The sweeper also runs if backups are disabled.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::{Generation, GenerationSummary, ReadBack};
+use barnabas_backup_core::{Generation, GenerationSummary, ReadBack};
 use barnabas_backup_store::ReadError;
 use barnabas_tiering::RemoteSegment;
 

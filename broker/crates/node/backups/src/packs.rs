@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::{Generation, PACK_BYTES, Pack, PartEntry};
+use barnabas_backup_core::{Generation, PACK_BYTES, Pack, PartEntry};
 use barnabas_runtime::machine;
 use barnabas_tiering::RemoteSegment;
 use bytes::Bytes;

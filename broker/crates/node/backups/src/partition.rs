@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_backup::{BackupPlan, BackupStep, Cut, PACKED_SEGMENT_BYTES, PartitionBackup};
+use barnabas_backup_core::{BackupPlan, BackupStep, Cut, PACKED_SEGMENT_BYTES, PartitionBackup};
 use barnabas_partitions::{ReadKind, Replica};
 use barnabas_storage::{ExportRequest, Log, LogSlice};
 use barnabas_tiered_storage::{has_rewritten, lineage, partition_id, repair};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_backup::{Catalog, Retention};
+use barnabas_backup_core::{Catalog, Retention};
 use barnabas_metadata::Image;
 use barnabas_metadata::restore::TopicRestore;
 

@@ -1,6 +1,6 @@
 //! The reads that the checks of the newest and of older generations share.
 
-use barnabas_backup::{Catalog, Generation, GenerationSummary, Pack};
+use barnabas_backup_core::{Catalog, Generation, GenerationSummary, Pack};
 use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_segment};
 use barnabas_objects::Bucket;
 use barnabas_tiering::RemoteSegment;

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, Files, Secrets, seal_files, snapshot};
+use barnabas_backup_core::{BackupKey, Files, Secrets, seal_files, snapshot};
 use barnabas_metadata::Image;
 use barnabas_runtime::machine;
 use barnabas_storage::Disk;

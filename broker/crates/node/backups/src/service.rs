@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_backup::snapshot::is_same_secret;
-use barnabas_backup::status::{LastBackup, LastPartial};
-use barnabas_backup::{
+use barnabas_backup_core::snapshot::is_same_secret;
+use barnabas_backup_core::status::{LastBackup, LastPartial};
+use barnabas_backup_core::{
     BackupKey, BackupStatus, Catalog, Generation, ObjectRef, ReadBack, TopicList, catalog_key,
 };
 use barnabas_backup_store::{BackupReader, ReadError};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, ObjectRef, Orphans, ReadBack, Scan, Sweep};
+use barnabas_backup_core::{Catalog, ObjectRef, Orphans, ReadBack, Scan, Sweep};
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_objects::{Bucket, StoreError};
 use barnabas_tiering::{Manifest, PartitionId};

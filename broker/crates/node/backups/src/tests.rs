@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     Catalog, DeletedTopic, Generation, GenerationSummary, ObjectRef, PartitionBackup, TopicBackup,
     TopicList,
 };

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Generation, Part, PartEntry, PartitionBackup, Running};
+use barnabas_backup_core::{Catalog, Generation, Part, PartEntry, PartitionBackup, Running};
 use barnabas_partitions::{PartitionKey, ReadKind, Replica};
 use barnabas_tiered_storage::partition_id;
 use barnabas_tiering::layout::backups_prefix;

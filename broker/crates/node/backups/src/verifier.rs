@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::status::LastVerified;
-use barnabas_backup::{Generation, GenerationSummary, ReadBack};
+use barnabas_backup_core::status::LastVerified;
+use barnabas_backup_core::{Generation, GenerationSummary, ReadBack};
 use barnabas_runtime::machine;
 use barnabas_tiering::RemoteSegment;
 

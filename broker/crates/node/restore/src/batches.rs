@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use barnabas_backup::PartitionBackup;
+use barnabas_backup_core::PartitionBackup;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::link::SealForm;
 use barnabas_records::control::producer_reset_batch;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
 use arc_swap::ArcSwap;
-use barnabas_backup::SelectionOptions;
+use barnabas_backup_core::SelectionOptions;
 use barnabas_controller::{RestoreRequest, RestoreResponse};
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::Partitions;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::Selection;
+use barnabas_backup_core::Selection;
 use barnabas_backup_store::UtcTime;
 use barnabas_controller::{RestoreRequest, RestoredCluster};
 use barnabas_metadata::Image;

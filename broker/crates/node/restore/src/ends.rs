@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::TopicBackup;
+use barnabas_backup_core::TopicBackup;
 use barnabas_groups::Decoded;
 use barnabas_records::{
     BatchBuilder, BatchHeader, BatchOptions, Batches, EncodedBatch, MAX_COMPACTED_BYTES,

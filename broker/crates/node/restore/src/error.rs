@@ -1,6 +1,6 @@
 //! Errors of restores.
 
-use barnabas_backup::KeyFileError;
+use barnabas_backup_core::KeyFileError;
 use barnabas_backup_store::ReadError;
 use barnabas_controller::ApiError;
 use barnabas_partitions::PartitionError;

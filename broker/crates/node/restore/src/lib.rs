@@ -17,7 +17,7 @@ mod progress;
 mod service;
 mod source;
 
-pub use barnabas_backup::SelectionOptions;
+pub use barnabas_backup_core::SelectionOptions;
 pub use context::{ControllerAccess, RestoreContext, SourceOptions};
 pub use error::RestoreError;
 pub use gate::{Admission, ListenerGate};

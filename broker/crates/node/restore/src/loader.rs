@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use barnabas_backup::TopicBackup;
+use barnabas_backup_core::TopicBackup;
 use barnabas_metadata::image::{Image, PartitionImage, TopicImage};
 use barnabas_metadata::restore::{ClusterRestore, RestorePhase, TopicRestore};
 use barnabas_partitions::PartitionKey;

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::PartitionBackup;
+use barnabas_backup_core::PartitionBackup;
 use barnabas_backup_store::{ReadError, SegmentReader};
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, Partitions, Replica, Replicated};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, Selection, TopicBackup, rewind_links};
+use barnabas_backup_core::{BackupKey, Selection, TopicBackup, rewind_links};
 use barnabas_backup_store::{BackupReader, TopicChoice};
 use barnabas_controller::{RestoredCluster, RestoredTopic};
 use barnabas_metadata::image::{Delta, Image};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 
-use barnabas_backup::{
+use barnabas_backup_core::{
     BackupStep, Catalog, Coverage, Cut, DeletedTopic, Generation, GenerationSummary, Layer,
     ObjectRef, Part, PartEntry, PartitionBackup, ReadBack, Retention, Secrets, TopicBackup,
     TopicList,

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup::snapshot::{decode_image, encode_metadata, seal_credentials, topic_defaults};
-use barnabas_backup::{BackupKey, Files, Generation, seal_files, unseal_files};
+use barnabas_backup_core::snapshot::{
+    decode_image, encode_metadata, seal_credentials, topic_defaults,
+};
+use barnabas_backup_core::{BackupKey, Files, Generation, seal_files, unseal_files};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::Provenance;
 use barnabas_metadata::record::{

@@ -1,6 +1,6 @@
 //! The keys in the listing of a bucket, where users may also keep objects of their own.
 
-use barnabas_backup::{Catalog, Orphans, Scan, generation_of, generation_prefix};
+use barnabas_backup_core::{Catalog, Orphans, Scan, generation_of, generation_prefix};
 use barnabas_tiering::{Committer, Manifest, ObjectId, ObjectKind, PartitionId};
 use barnabas_wire::Source;
 

@@ -1,4 +1,6 @@
-use barnabas_backup::{Catalog, GenerationSummary, PartitionBackup, TopicBackup, partial_warning};
+use barnabas_backup_core::{
+    Catalog, GenerationSummary, PartitionBackup, TopicBackup, partial_warning,
+};
 use serde_json::{Value, from_value, json};
 
 use super::*;

@@ -2,7 +2,7 @@
 //!
 //! Messages contain no durations, which would rewrite the status at every reconciliation.
 
-use barnabas_backup::Omission;
+use barnabas_backup_core::Omission;
 use barnabas_crds::KafkaClusterStatus;
 use barnabas_crds::cluster::RestorePhase;
 use barnabas_tiering::status::BucketState;

@@ -1,4 +1,4 @@
-use barnabas_backup::{GenerationSummary, PartitionBackup};
+use barnabas_backup_core::{GenerationSummary, PartitionBackup};
 use barnabas_tiering::{Committer, ObjectId, RemoteSegment};
 
 use super::*;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{BackupStatus, status};
+use barnabas_backup_core::{BackupStatus, status};
 use barnabas_server::http::HttpServer;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

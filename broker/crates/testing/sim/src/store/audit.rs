@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_backup::{Catalog, Generation, GenerationSummary, Layer, PartitionBackup};
+use barnabas_backup_core::{Catalog, Generation, GenerationSummary, Layer, PartitionBackup};
 use barnabas_objects::{
     Condition, MemoryStore, Object, ObjectStore, Page, Reply, StoreError, Version,
 };

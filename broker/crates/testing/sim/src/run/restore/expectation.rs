@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
-use barnabas_backup::snapshot::decode_image;
+use barnabas_backup_core::snapshot::decode_image;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_records::{ControlType, RecordBatch};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Isolation, LATEST, Metadata};
-use barnabas_link::coordinator::{Observation, SourceEnd};
+use barnabas_link_core::coordinator::{Observation, SourceEnd};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use barnabas_wire::api::{ListOffsetsRequest, ListOffsetsResponse};

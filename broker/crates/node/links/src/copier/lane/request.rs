@@ -1,6 +1,6 @@
 //! Builds a lane's fetch requests: those of a `read_uncommitted` consumer.
 
-use barnabas_link::copy::partition_max_bytes;
+use barnabas_link_core::copy::partition_max_bytes;
 use barnabas_partitions::PartitionKey;
 use barnabas_replication::{FetchPosition, FetcherRequest};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic};

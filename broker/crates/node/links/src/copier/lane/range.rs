@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_client::cluster::{EARLIEST, LATEST};
-use barnabas_link::copy::{
+use barnabas_link_core::copy::{
     Fault, LocalLog, RETENTION_KEYS, RangeStep, SourceRange, keeps_no_longer, rejection,
 };
 use barnabas_metadata::link::Problem;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::cluster::Client;
-use barnabas_link::coordinator::{Observation, Plan, Planner, Query, Round, problem};
+use barnabas_link_core::coordinator::{Observation, Plan, Planner, Query, Round, problem};
 use barnabas_metadata::link::{
     BrokerReport, GroupOffsets, Link, LinkPhase, LinkRequest, LinkState, LinkStep, Problem, Reason,
     TopicChange, TopicStep,

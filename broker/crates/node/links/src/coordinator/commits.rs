@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError};
-use barnabas_link::coordinator::SourceGroup;
+use barnabas_link_core::coordinator::SourceGroup;
 use barnabas_metadata::link::LinkDefinition;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup;

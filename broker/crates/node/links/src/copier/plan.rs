@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use barnabas_link::copy::Progress;
+use barnabas_link_core::copy::Progress;
 use barnabas_metadata::link::{Link, LinkedTopic, TopicAccess};
 use barnabas_metadata::{EXTENSIONS_LINKS_V2, Image};
 use barnabas_partitions::PartitionKey;

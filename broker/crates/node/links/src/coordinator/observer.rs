@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Metadata, metadata_request};
-use barnabas_link::coordinator::{
+use barnabas_link_core::coordinator::{
     Observation, Query, SourceTopic, Survey, problem, source_config_keys,
 };
 use barnabas_metadata::image::ConfigResourceType;

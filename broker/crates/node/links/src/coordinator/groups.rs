@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Rejection};
-use barnabas_link::coordinator::{
+use barnabas_link_core::coordinator::{
     GroupProtocol, Relation, SourceGroup, Survey, UnselectedGroups, problem,
 };
 use barnabas_metadata::link::{DesiredState, LinkDefinition, Problem, Reason, glob_matches};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_client::cluster::{Client, Metadata, metadata_request};
 use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError};
-use barnabas_link::copy::{check_cluster, rejection};
+use barnabas_link_core::copy::{check_cluster, rejection};
 use barnabas_metadata::image::{ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::link::Problem;
 use barnabas_replication::FetchTimeout;

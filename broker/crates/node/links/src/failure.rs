@@ -2,7 +2,7 @@
 
 use barnabas_client::SaslFailure;
 use barnabas_client::cluster::ClientError;
-use barnabas_link::coordinator::problem;
+use barnabas_link_core::coordinator::problem;
 use barnabas_metadata::link::{Problem, Reason};
 
 /// `what` completes "Cannot read".

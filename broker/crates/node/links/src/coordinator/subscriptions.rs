@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError};
-use barnabas_link::coordinator::{GroupProtocol, Relation};
+use barnabas_link_core::coordinator::{GroupProtocol, Relation};
 use barnabas_metadata::link::LinkDefinition;
 use barnabas_wire::api::list_groups::ListedGroup;
 use barnabas_wire::api::{

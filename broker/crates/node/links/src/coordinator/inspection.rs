@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Metadata};
-use barnabas_link::coordinator::{GroupProtocol, Relation, SourceGroup};
+use barnabas_link_core::coordinator::{GroupProtocol, Relation, SourceGroup};
 use barnabas_metadata::link::{DesiredState, LinkDefinition};
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestTopics;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use barnabas_link::copy::{Cursor, Fault, LocalLog};
+use barnabas_link_core::copy::{Cursor, Fault, LocalLog};
 use barnabas_metadata::link::{Problem, Reason, TopicAccess};
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_replication::{Backoff, Fetcher, FetcherRequest, LeaderEpoch, SessionFailure};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_link::coordinator::Planner;
+use barnabas_link_core::coordinator::Planner;
 use barnabas_metadata::Image;
 use barnabas_metadata::link::{Link, LinkStatus, Reason, TopicStatus, coordinator_of};
 use barnabas_runtime::Unpoisoned;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, Metadata, metadata_request};
-use barnabas_link::copy::{Survey, check_cluster, lane_of, rejection, response_max_bytes};
+use barnabas_link_core::copy::{Survey, check_cluster, lane_of, rejection, response_max_bytes};
 use barnabas_metadata::link::{Link, Problem};
 use barnabas_wire::ErrorCode;
 use futures::StreamExt;

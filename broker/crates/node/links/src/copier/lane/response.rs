@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use barnabas_client::cluster::Metadata;
-use barnabas_link::copy::{BatchSummary, CopyStep, Fault, LocalLog, check_topic, rejection};
+use barnabas_link_core::copy::{BatchSummary, CopyStep, Fault, LocalLog, check_topic, rejection};
 use barnabas_metadata::link::Problem;
 use barnabas_partitions::{CopyError, PartitionKey};
 use barnabas_records::BatchHeader;
