@@ -7,12 +7,12 @@
 
 mod deadlines;
 mod directory_choice;
-mod failover;
 mod fetcher;
 mod follower_checks;
 mod ids;
 mod partition;
 mod purgatory;
+mod recall;
 mod restarts;
 mod session;
 mod stall_credit;
@@ -22,7 +22,6 @@ pub use deadlines::Deadlines;
 pub use directory_choice::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, UnplacedPartition, choose_directory,
 };
-pub use failover::{BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, Remedy};
 pub use fetcher::{
     Backoff, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher, FetcherRequest,
     FetcherScale, PartitionFetchOutcome, SessionFailure,
@@ -36,6 +35,7 @@ pub use partition::{
     RoleChange, UNKNOWN_OFFSET, truncation,
 };
 pub use purgatory::{AckOutcome, FetchBound, Growth, WaitingProduce};
+pub use recall::{BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, ClientRequest, Recall, Remedy};
 pub use restarts::BrokerRestarts;
 pub use session::{
     FetchPartition, FetchPlan, IdleEntry, ReadSummary, SESSION_PARTITIONS_MAX, Session,

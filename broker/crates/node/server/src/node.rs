@@ -41,7 +41,7 @@ pub use self::monitoring::Monitoring;
 pub use self::replicas::ReplicaManager;
 pub use self::security::Security;
 use crate::access::{ClientQuotas, connection_rates};
-use crate::failover::Failover;
+use crate::recalls::Recalls;
 
 const SCHEMA_RECHECK_BYTES_MAX: usize = 32 << 20;
 
@@ -67,7 +67,7 @@ pub struct Node {
     /// Runs expensive work of clients.
     pub cpu: CpuPool,
     /// Speeds up the failover of librdkafka clients.
-    pub(crate) failover: Arc<Failover>,
+    pub(crate) recalls: Arc<Recalls>,
     /// Tiered storage, backups and restores.
     pub(crate) bucket_services: BucketServices,
     /// Memory for appended batches that schema validation in report mode checks again.
@@ -142,7 +142,7 @@ impl Node {
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
             cpu: CpuPool::default(),
-            failover: Failover::new(
+            recalls: Recalls::new(
                 cluster.identity.node_id,
                 config.get(&key::CLIENT_FAILOVER_ENABLE),
                 Arc::clone(&clock),
@@ -177,9 +177,9 @@ impl Node {
         self.replicas.observe_restarts(image, self.clock.monotonic_ms());
         // Logs are open and roles known before responses name the new leaders.
         self.replicas.partitions.apply(image, changes).await;
-        self.failover.before_image(image, changes);
+        self.recalls.before_image(image, changes);
         self.cluster.image.store(Arc::clone(image));
-        self.failover.after_image(changes);
+        self.recalls.after_image(changes);
         self.replicas.fetchers.apply(&self.replicas.partitions, image, changes);
         if !changes.configs.is_empty() {
             self.apply_configs(image);

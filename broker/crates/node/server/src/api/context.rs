@@ -14,9 +14,9 @@ use super::user_controller::{NotControllerFlag, UserController};
 use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, Usage};
 use crate::audit::AuditContext;
 use crate::controller_link::{ControllerHandle, ControllerScope};
-use crate::failover::Client;
 use crate::fetch_sessions::ConnectionFetches;
 use crate::node::{Node, Security};
+use crate::recalls::Client;
 
 /// From this version on, AddPartitionsToTxn comes from brokers.
 const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
@@ -30,13 +30,13 @@ pub(super) struct ConnectionState {
     rejects_produce: AtomicBool,
     rejected_bytes: AtomicUsize,
     /// Set by the first request after the client has named its software.
-    failover: OnceLock<Option<Arc<Client>>>,
+    client: OnceLock<Option<Arc<Client>>>,
 }
 
 impl ConnectionState {
-    /// The connection's failover state, if the client is librdkafka.
-    pub(super) fn failover_client(&self) -> Option<&Arc<Client>> {
-        self.failover.get()?.as_ref()
+    /// The connection's recall state, if the client is librdkafka.
+    pub(super) fn recallable_client(&self) -> Option<&Arc<Client>> {
+        self.client.get()?.as_ref()
     }
 
     /// See [`RequestContext::reject_successors`].
@@ -232,20 +232,20 @@ impl RequestContext {
         self.state.quotas.produce_backoff(tenants, &self.principal, now_ms)
     }
 
-    /// Tells the failover state of the request. ApiVersions cannot create that state, because it
+    /// Tells the recall state of the request. ApiVersions cannot create that state, because it
     /// may precede authentication.
-    pub(super) fn track_for_failover(&self) {
+    pub(super) fn track_for_recall(&self) {
         if self.connection.software.get().is_some()
             && self.connection.role == ListenerRole::Broker
             && let Some(client) =
-                self.state.failover.get_or_init(|| self.node.failover.connect(&self.connection))
+                self.state.client.get_or_init(|| self.node.recalls.connect(&self.connection))
         {
             client.sent(self.key);
         }
     }
 
-    pub(super) fn failover_client(&self) -> Option<&Client> {
-        self.state.failover_client().map(Arc::as_ref)
+    pub(super) fn recallable_client(&self) -> Option<&Client> {
+        self.state.recallable_client().map(Arc::as_ref)
     }
 
     pub(super) fn fetch_state(&self) -> &ConnectionFetches {

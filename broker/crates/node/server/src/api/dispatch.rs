@@ -40,13 +40,13 @@ pub(super) fn start(
     }
     let mut call = open(node, connection, principal, Arc::clone(state), frame)?;
     call.context.admit()?;
-    call.context.track_for_failover();
+    call.context.track_for_recall();
     let is_repeated = || match call.context.key {
         ApiKey::Produce => call.acks().is_some_and(|acks| acks != 0),
         key => key == ApiKey::Fetch,
     };
     let now_ms = call.context.received_ms;
-    if call.context.failover_client().is_some_and(|it| it.closes_at(now_ms, is_repeated)) {
+    if call.context.recallable_client().is_some_and(|it| it.closes_at(now_ms, is_repeated)) {
         // The connection drops this future.
         return Ok(Box::pin(std::future::pending()));
     }

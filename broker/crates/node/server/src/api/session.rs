@@ -167,8 +167,8 @@ impl Drop for ClientSession {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
         self.node.coordinators.share_partitions.close_connection((Arc::clone(listener), *peer));
-        if let Some(client) = self.state.failover_client() {
-            self.node.failover.disconnect(&self.connection, client);
+        if let Some(client) = self.state.recallable_client() {
+            self.node.recalls.disconnect(&self.connection, client);
         }
         if let Some(member) = self.principal().map(|it| it.with_tenant(self.tenant())) {
             let (busy, now_ms) = (self.connection.busy.take(), self.node.clock.monotonic_ms());
@@ -238,7 +238,7 @@ impl Session for ClientSession {
     }
 
     fn is_recalled(&self) -> bool {
-        self.state.failover_client().is_some_and(|client| client.is_closing())
+        self.state.recallable_client().is_some_and(|client| client.is_closing())
     }
 
     fn is_delegated(&self) -> bool {

@@ -98,7 +98,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
         let sent = send(&node, &source, &mut leader, request, limit).await;
         let now_ms = node.clock.monotonic_ms();
         if was_working && sent.has_broken() {
-            node.failover.connection_broke(source.broker);
+            node.recalls.connection_broke(source.broker);
         }
         was_working = !matches!(sent, SendOutcome::Failed(_));
         match sent {

@@ -55,7 +55,7 @@ pub(in crate::api) async fn serve(mut call: Call) -> Result<CompletedRequest, Ba
 }
 
 async fn prepare(ctx: &RequestContext, mut request: MetadataRequest) -> Prepared {
-    let Node { cluster, coordinators, failover, .. } = &**ctx.node();
+    let Node { cluster, coordinators, recalls, .. } = &**ctx.node();
     // In version 0 an empty list means all topics.
     request.topics.take_if(|topics| ctx.version == 0 && topics.is_empty());
     let violations = match request.topics.as_ref().filter(|_| request.allow_auto_topic_creation) {
@@ -65,12 +65,12 @@ async fn prepare(ctx: &RequestContext, mut request: MetadataRequest) -> Prepared
         }
         None => BTreeSet::new(),
     };
-    let client = ctx.failover_client();
+    let client = ctx.recallable_client();
     if client.is_some() {
         let is_leader = |image: &Image, id| {
             any_topic(image, &request, |topic| topic.partitions.values().any(|it| it.leader == id))
         };
-        failover.hold(is_leader).await;
+        recalls.hold(is_leader).await;
     }
     let image = cluster.image.load_full();
     if let Some(client) = client {

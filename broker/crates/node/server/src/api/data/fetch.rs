@@ -18,9 +18,9 @@ use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 use futures::future::OptionFuture;
 
 use crate::api::{IntoReply, Reply, RequestContext};
-use crate::failover::Client;
 use crate::fetch_sessions::{ImplicitSession, Listed, SessionPlan};
 use crate::node::Node;
+use crate::recalls::Client;
 use outcome::{FetchedPartition, is_empty_for_bucket};
 use round::Fetch;
 
@@ -118,7 +118,7 @@ async fn wait(
             biased;
             it = node.replicas.partitions.waiters.fetch(alarm, fetch.deadline_ms(round)) => it,
             () = any_prefetched(round) => true,
-            Some(()) = OptionFuture::from(ctx.failover_client().map(Client::recalled)) => false,
+            Some(()) = OptionFuture::from(ctx.recallable_client().map(Client::recalled)) => false,
         };
         match &mut implicit {
             Some(session) => session.extend(plan),

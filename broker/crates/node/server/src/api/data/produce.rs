@@ -53,7 +53,7 @@ pub(crate) async fn handle(
     request: ProduceRequest,
 ) -> Reply<ProduceResponse> {
     let (acks, timeout_ms) = (request.acks, request.timeout_ms);
-    if let Some(client) = ctx.failover_client().filter(|_| acks == 0) {
+    if let Some(client) = ctx.recallable_client().filter(|_| acks == 0) {
         // The client would not resend the records that a close leaves unread.
         client.exempt();
     }

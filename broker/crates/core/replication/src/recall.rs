@@ -3,6 +3,10 @@
 //! librdkafka refreshes its metadata when a connection breaks, and otherwise waits for timers. See
 //! `docs/internals/failover.md`.
 
+mod connection;
+
+pub use connection::{ClientRequest, Recall};
+
 use std::collections::BTreeMap;
 
 use crate::ids::NodeId;

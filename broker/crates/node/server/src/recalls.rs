@@ -1,10 +1,9 @@
 //! Makes librdkafka clients notice that another broker has failed. [`BrokerFailures`] has the
-//! timing.
+//! timing, and [`Recall`] decides for each connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -12,7 +11,9 @@ use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_net::ConnectionContext;
-use barnabas_replication::{BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, NodeId, Remedy};
+use barnabas_replication::{
+    BrokerFailures, CLOSE_SPREAD_MS, CLOSE_WINDOW_MS, ClientRequest, NodeId, Recall, Remedy,
+};
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_wire::{ApiKey, Uuid};
 use tokio::sync::Notify;
@@ -28,7 +29,7 @@ type ClientKey = (Arc<str>, SocketAddr);
 
 /// The failures of other brokers, and the clients that need to hear of them.
 #[derive(Debug)]
-pub(crate) struct Failover {
+pub(crate) struct Recalls {
     node_id: i32,
     is_enabled: bool,
     clock: Arc<dyn Clock>,
@@ -40,26 +41,13 @@ pub(crate) struct Failover {
 }
 
 /// One connection of a librdkafka client.
-///
-/// A recalled connection closes only in place of a Produce or Fetch, which the client then repeats.
-/// Otherwise it might not reconnect, and would be left with the silent broker.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Client {
-    listener: Arc<str>,
-    /// Whether closing could lose something or would not help.
-    is_exempt: AtomicBool,
-    /// Its Metadata requests that have no response yet.
-    refreshes: AtomicU32,
-    /// The newest metadata offset that a Metadata response has shown it.
-    informed_offset: AtomicI64,
-    /// It is recalled until this time, unless it is informed of the offset.
-    recalled_until_ms: AtomicI64,
-    recalled_offset: AtomicI64,
-    is_closing: AtomicBool,
+    recall: Mutex<Recall>,
     fetches: Notify,
 }
 
-impl Failover {
+impl Recalls {
     pub(crate) fn new(
         node_id: i32,
         is_enabled: bool,
@@ -74,11 +62,8 @@ impl Failover {
     pub(crate) fn connect(&self, connection: &ConnectionContext) -> Option<Arc<Client>> {
         let software = connection.software.get().filter(|_| self.is_enabled)?;
         let remedy = Remedy::for_client(&software.name, &software.version)?;
-        let client = Arc::new(Client {
-            listener: Arc::clone(&connection.listener),
-            is_exempt: AtomicBool::new(remedy == Remedy::Hold),
-            ..Client::default()
-        });
+        let client =
+            Arc::new(Client { recall: Recall::new(remedy).into(), fetches: Notify::new() });
         let key = (Arc::clone(&connection.listener), connection.peer);
         self.clients.lock().unpoisoned().insert(key, Arc::clone(&client));
         Some(client)
@@ -146,22 +131,25 @@ impl Failover {
     async fn recall_clients(self: Arc<Self>, failed: i32, offset: i64, delay_ms: i64) {
         sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
         let until_ms = self.clock.monotonic_ms() + CLOSE_WINDOW_MS;
-        let mut clients = Vec::from_iter(self.clients.lock().unpoisoned().values().cloned());
-        clients.retain(|it| !it.is_closing());
+        let mut clients = Vec::from_iter(self.clients.lock().unpoisoned().clone());
+        clients.retain(|(_, client)| !client.is_closing());
         for step in clients.chunks(clients.len().div_ceil(CLOSE_STEPS).max(1)) {
             let (image, now_ms) = (self.image.load_full(), self.clock.monotonic_ms());
             let has_crashed = self.failures().has_crashed(NodeId(failed), now_ms);
             if has_crashed || is_active(&image, failed) {
                 break;
             }
-            for client in step.iter().filter(|it| it.has_other_survivor(&image)) {
-                client.recall(offset, until_ms);
+            for of_listener in step.chunk_by(|a, b| a.0.0 == b.0.0) {
+                let ((listener, _), _) = &of_listener[0];
+                if has_two_survivors(&image, listener) {
+                    of_listener.iter().for_each(|(_, client)| client.recall(offset, until_ms));
+                }
             }
             sleep(Duration::from_millis(CLOSE_SPREAD_MS.unsigned_abs() / CLOSE_STEPS as u64)).await;
         }
         let left_ms = (until_ms - self.clock.monotonic_ms()).max(0);
         sleep(Duration::from_millis(left_ms.unsigned_abs())).await;
-        let closed = clients.iter().filter(|it| it.is_closing()).count();
+        let closed = clients.iter().filter(|(_, client)| client.is_closing()).count();
         if closed > 0 {
             cluster_events::clients_disconnected(failed, closed);
         }
@@ -176,8 +164,8 @@ impl Client {
     /// Records a request. The client repeats only some kinds if they are not answered, and a
     /// share consumer would lose its records.
     pub(crate) fn sent(&self, key: ApiKey) {
-        match key {
-            ApiKey::Metadata => _ = self.refreshes.fetch_add(1, Ordering::Relaxed),
+        self.state().sent(match key {
+            ApiKey::Metadata => ClientRequest::Metadata,
             ApiKey::ApiVersions
             | ApiKey::Fetch
             | ApiKey::FindCoordinator
@@ -189,38 +177,32 @@ impl Client {
             | ApiKey::PushTelemetry
             | ApiKey::SaslAuthenticate
             | ApiKey::SaslHandshake
-            | ApiKey::TxnOffsetCommit => {}
-            _ => self.exempt(),
-        }
+            | ApiKey::TxnOffsetCommit => ClientRequest::Repeatable,
+            _ => ClientRequest::Unrepeatable,
+        });
     }
 
-    /// Records a Metadata response, which also ends a recall. The client then counts the silent
-    /// broker as down, so this connection may be its only one.
+    /// Records a Metadata response.
     pub(crate) fn inform(&self, image: &Image) {
-        self.informed_offset.fetch_max(image.provenance.offset, Ordering::Relaxed);
-        self.refreshes.fetch_sub(1, Ordering::Relaxed);
+        self.state().inform(image.provenance.offset);
     }
 
     /// Keeps the connection open, whichever broker fails.
     pub(crate) fn exempt(&self) {
-        self.is_exempt.store(true, Ordering::Relaxed);
+        self.state().sent(ClientRequest::Unrepeatable);
     }
 
-    /// Decides whether to close in place of a request that arrives at `now_ms`.
+    /// See [`Recall::closes_at`].
     pub(crate) fn closes_at(&self, now_ms: i64, is_repeated: impl FnOnce() -> bool) -> bool {
-        let closes = now_ms < self.recalled_until_ms.load(Ordering::Acquire)
-            && self.is_recalled()
-            && self.refreshes.load(Ordering::Relaxed) == 0
-            && is_repeated();
+        let closes = self.state().closes_at(now_ms, is_repeated);
         if closes {
-            self.is_closing.store(true, Ordering::Relaxed);
             self.fetches.notify_waiters();
         }
         closes
     }
 
     pub(crate) fn is_closing(&self) -> bool {
-        self.is_closing.load(Ordering::Relaxed)
+        self.state().is_closing()
     }
 
     /// Completes when a waiting fetch should end, so that the next one arrives within the turn.
@@ -231,27 +213,21 @@ impl Client {
         }
     }
 
-    fn is_recalled(&self) -> bool {
-        self.informed_offset.load(Ordering::Relaxed) < self.recalled_offset.load(Ordering::Relaxed)
-            && !self.is_exempt.load(Ordering::Relaxed)
-    }
-
-    /// A sole survivor does not close, because applications treat `ALL_BROKERS_DOWN` as fatal.
-    fn has_other_survivor(&self, image: &Image) -> bool {
-        let brokers = image.cluster.brokers();
-        brokers
-            .filter(|it| it.is_active() && it.endpoint(&self.listener).is_some())
-            .nth(1)
-            .is_some()
-    }
-
     fn recall(&self, offset: i64, until_ms: i64) {
-        self.recalled_offset.fetch_max(offset, Ordering::Relaxed);
-        self.recalled_until_ms.store(until_ms, Ordering::Release);
-        if self.is_recalled() {
+        if self.state().start(offset, until_ms) {
             self.fetches.notify_waiters();
         }
     }
+
+    fn state(&self) -> MutexGuard<'_, Recall> {
+        self.recall.lock().unpoisoned()
+    }
+}
+
+/// A sole survivor does not close, because applications treat `ALL_BROKERS_DOWN` as fatal.
+fn has_two_survivors(image: &Image, listener: &str) -> bool {
+    let brokers = image.cluster.brokers();
+    brokers.filter(|it| it.is_active() && it.endpoint(listener).is_some()).nth(1).is_some()
 }
 
 fn is_active(image: &Image, id: i32) -> bool {
@@ -312,40 +288,20 @@ mod tests {
         Arc::new(delta.image().clone())
     }
 
-    #[test]
-    fn closes_only_within_the_turn_and_while_no_metadata_can_omit_the_silent_broker() {
-        for (answered_offset, now_ms, is_repeated, closes) in [
-            (Some(6), 449, true, true),
-            (Some(6), 450, true, false),
-            (Some(6), 0, false, false),
-            (Some(7), 0, true, false),
-            (None, 0, true, false),
-        ] {
-            let (client, mut image) = (Client::default(), Image::default());
-            client.sent(ApiKey::Metadata);
-            client.recall(7, 450);
-            if let Some(offset) = answered_offset {
-                image.provenance.offset = offset;
-                client.inform(&image);
-            }
-            assert_eq!(client.closes_at(now_ms, || is_repeated), closes);
-        }
-    }
-
     #[tokio::test(start_paused = true)]
     async fn holds_metadata_of_a_crashed_leader_until_its_fencing_or_the_limit() {
         let current = Arc::new(ArcSwap::new(image(false)));
-        let failover = Failover::new(1, true, Arc::new(StoppedClock), Arc::clone(&current));
-        assert!(poll!(pin!(failover.hold(|_, _| true))).is_ready());
-        failover.connection_broke(2);
-        assert!(poll!(pin!(failover.hold(|_, _| false))).is_ready());
+        let recalls = Recalls::new(1, true, Arc::new(StoppedClock), Arc::clone(&current));
+        assert!(poll!(pin!(recalls.hold(|_, _| true))).is_ready());
+        recalls.connection_broke(2);
+        assert!(poll!(pin!(recalls.hold(|_, _| false))).is_ready());
         let started = Instant::now();
-        failover.hold(|_, _| true).await;
+        recalls.hold(|_, _| true).await;
         assert_eq!(started.elapsed().as_millis(), 500);
-        let mut held = pin!(failover.hold(|_, _| true));
+        let mut held = pin!(recalls.hold(|_, _| true));
         assert!(poll!(&mut held).is_pending());
         current.store(image(true));
-        failover.after_image(&ImageChanges::between(&image(false), &image(true)));
+        recalls.after_image(&ImageChanges::between(&image(false), &image(true)));
         assert!(poll!(held).is_ready());
     }
 }
