@@ -1,6 +1,5 @@
 # Builds the images from source, for the architecture of the container engine:
 #   docker build --target broker -t localhost/barnabas/broker:0.6.0 .
-# broker/Dockerfile and operator/Dockerfile package binaries that were built elsewhere.
 
 # A Debian-based image with the Rust version of rust-toolchain.toml.
 ARG BUILDER_IMAGE=docker.io/library/rust:1.100.1-slim-bookworm

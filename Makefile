@@ -75,7 +75,7 @@ UP_PROFILE = $(or $(if $(filter command,$(origin PROFILE)),$(PROFILE),$(filter r
 
 .PHONY: check-target check-up
 check-target:
-	@case '$(TARGET)' in local | bed | current) ;; \
+	@case '$(TARGET)' in local | current) ;; \
 		*) echo "error: TARGET must be local or current, not '$(TARGET)'" >&2; exit 2 ;; esac
 
 check-up: check-target
@@ -87,7 +87,7 @@ up: check-up musl ## Deploy the operator and samples (TARGET=current: to your cl
 		$(if $(filter release,$(UP_PROFILE)),BARNABAS_OPERATOR=released); \
 		$(UP) up --target $(TARGET)
 
-NOTHING_IS_UP = $(if $(wildcard /var/lib/barnabas/[0-9]*),,$(filter local bed,$(TARGET)))
+NOTHING_IS_UP = $(if $(wildcard /var/lib/barnabas/[0-9]*),,$(filter local,$(TARGET)))
 BUILD_AND_DOWN = $(MAKE) --no-print-directory musl || exit; $(UP) down --target $(TARGET)
 
 # With TARGET=current, deletes the namespace kafka, every KafkaCluster in it and the operator's Helm

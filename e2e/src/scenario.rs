@@ -2,7 +2,6 @@
 //! share one Kubernetes cluster and one operator.
 
 mod adoption;
-mod aliases;
 mod application;
 mod auth_probe;
 mod availability;
@@ -440,7 +439,6 @@ pub fn with_strimzi() -> Vec<String> {
 ///
 /// Fails if a name is unknown or the operator cannot be installed.
 pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
-    let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
     let valid_names = known_names();
     if let Some(name) = names.iter().find(|name| !valid_names.contains(&name.as_str())) {
         return Err(Failure::new(format!(

@@ -60,7 +60,7 @@ pub struct Image {
 }
 
 impl Image {
-    /// The broker image, equivalent to its `Dockerfile`.
+    /// The broker image, equivalent to its target in the `Dockerfile`.
     pub fn for_broker(name: &str, binary: &Path) -> Self {
         let mut image = Self::for_binary(name, binary, "barnabas-broker");
         image.dirs = MOUNT_POINTS.map(str::to_owned).into();
@@ -69,7 +69,7 @@ impl Image {
         image
     }
 
-    /// An image of one static binary, equivalent to its `Dockerfile`.
+    /// An image of one static binary, equivalent to its target in the `Dockerfile`.
     pub fn for_binary(name: &str, binary: &Path, path: &str) -> Self {
         Self {
             name: name.to_owned(),

@@ -418,7 +418,7 @@ impl LocalCluster {
     fn start_provisioner(&self) -> Result<Daemon> {
         let binary = self.harness_binary()?;
         let mut command = network::in_namespace(self.layout.slot, binary);
-        command.args(["bed", "provisioner", "--folder"]).arg(self.layout.dir("volumes")?);
+        command.args(["test-cluster", "provisioner", "--folder"]).arg(self.layout.dir("volumes")?);
         command.env("KUBECONFIG", self.kubeconfig());
         Daemon::start("provisioner", &mut command, &self.layout.logs())
     }

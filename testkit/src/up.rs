@@ -36,7 +36,6 @@ const USER_READY_TIMEOUT: Duration = Duration::from_secs(420);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Target {
     /// A test cluster on this host.
-    #[value(alias = "bed")]
     Local,
     /// The current `KUBECONFIG` context. Images are loaded automatically for kind and minikube.
     Current,

@@ -1,7 +1,6 @@
 //! `make test` and `make qualify`: the repository's checks, in stages. A failed stage does not stop
 //! the following ones, so one run reports all failures.
 
-mod aliases;
 mod background;
 mod output;
 mod plan;
@@ -31,8 +30,7 @@ const WITH_GO: [&str; 4] = ["tests", "external", "clients", "gitops"];
 /// Fails if a name is unknown, or a check failed.
 pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
     let valid_names: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
-    let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
-    let chosen = select("stage", &valid_names, &names)?;
+    let chosen = select("stage", &valid_names, names)?;
     let selected_phases = [Phase { foreground: &chosen, background: &[] }];
     let phases = if names.is_empty() { GATE } else { &selected_phases[..] };
     let stopwatch = Stopwatch::start();

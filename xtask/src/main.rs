@@ -86,7 +86,6 @@ enum Command {
     /// Test unmodified third-party clients against one broker.
     Clients(ClientsArguments),
     /// Test the `barnabas` CLI against Barnabas and Apache Kafka.
-    #[command(visible_alias = "commands")]
     Cli {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
@@ -99,28 +98,24 @@ enum Command {
         only: Vec<String>,
     },
     /// Test that hostile peers do not disrupt a well-behaved client.
-    #[command(visible_alias = "hostile")]
     Robustness {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// Test the web UI in Chromium, which must be installed.
-    #[command(visible_alias = "page")]
     DevPage {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// Test migrating a log directory from Apache Kafka to Barnabas and back.
-    #[command(visible_alias = "takeover")]
     Migration {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
     /// Inject faults into three local brokers while a verifiable producer and consumer run.
-    #[command(visible_alias = "cluster")]
     Faults(FaultArguments),
     /// Cut the power of local brokers on loop devices, under load. Needs root.
     PowerLoss(PowerLossArguments),
@@ -146,14 +141,13 @@ enum Command {
         brokers: Option<u8>,
         /// The partition count. Defaults to 100,000, to 10,000 with --replicated, and to 1,000 per
         /// broker with --brokers.
-        #[arg(long, visible_alias = "partitions")]
+        #[arg(long)]
         count: Option<i32>,
         /// The open-file limit of each broker.
         #[arg(long, default_value_t = 4_096)]
         files: u32,
     },
     /// Measure how one broker scales with connections, groups, members and configs.
-    #[command(visible_alias = "growth")]
     Scalability {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
@@ -169,7 +163,6 @@ enum Command {
         broker: PathBuf,
     },
     /// Compare ACL enforcement for every API with Apache Kafka.
-    #[command(visible_alias = "rights")]
     Authorization {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
@@ -429,27 +422,4 @@ fn clients(arguments: &ClientsArguments) -> Result<()> {
         }
     };
     barnabas_e2e::client_matrix::run(&target, arguments.only.as_deref().as_slice())?.conclude()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn accepts_former_command_names() {
-        for line in [
-            "bed status",
-            "up --target bed",
-            "cluster --short",
-            "commands --broker b --program p",
-            "growth --broker b",
-            "hostile --broker b",
-            "page --broker b",
-            "rights --broker b",
-            "takeover --broker b",
-        ] {
-            let words = ["barnabas-e2e"].into_iter().chain(line.split(' '));
-            assert!(Arguments::try_parse_from(words).is_ok(), "{line}");
-        }
-    }
 }

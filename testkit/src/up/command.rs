@@ -12,7 +12,7 @@ use crate::test_cluster::{LocalCluster, storage};
 #[derive(Subcommand)]
 pub enum DeployCommand {
     /// Manage three-node Kubernetes test clusters on this host.
-    #[command(subcommand, visible_alias = "bed")]
+    #[command(subcommand)]
     TestCluster(TestClusterCommand),
     /// Deploy the operator and a sample cluster, then verify a produce and consume round trip.
     Up {
