@@ -15,7 +15,7 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
-use crate::read_ahead::ReadAhead;
+use crate::read_ahead::{ReadAhead, poll_plaintext};
 use crate::reloadable::{Reloadable, Stores};
 use crate::{TlsError, TlsSettings, parameters, public_roots, verifier};
 
@@ -196,14 +196,7 @@ impl AsyncRead for AutoFlushStream {
         {
             flushed?;
         }
-        let (ahead, session) = self.stream.get_mut();
-        ahead.start(buf.remaining());
-        let read = match ahead.poll_feed(cx, session) {
-            Poll::Ready(Ok(())) => Pin::new(&mut self.stream).poll_read(cx, buf),
-            unfed => unfed,
-        };
-        self.stream.get_mut().0.finish();
-        read
+        poll_plaintext(&mut self.stream, tokio_rustls::client::TlsStream::get_mut, cx, buf)
     }
 }
 

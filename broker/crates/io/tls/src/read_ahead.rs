@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 use std::io::{self, IoSlice};
-use std::ops::Range;
+use std::ops::{DerefMut, Range};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
@@ -32,13 +32,35 @@ pub(crate) struct ReadAhead<S> {
     wanted: Option<usize>,
 }
 
+/// Reads plaintext from a client's or server's stream, whose `get_mut` is `parts`.
+pub(crate) fn poll_plaintext<T, S, C, D>(
+    tls: &mut T,
+    parts: fn(&mut T) -> (&mut ReadAhead<S>, &mut C),
+    cx: &mut Context<'_>,
+    buf: &mut ReadBuf<'_>,
+) -> Poll<io::Result<()>>
+where
+    T: AsyncRead + Unpin,
+    S: AsyncRead + Unpin,
+    C: DerefMut<Target = ConnectionCommon<D>>,
+{
+    let (ahead, session) = parts(tls);
+    ahead.start(buf.remaining());
+    let read = match ahead.poll_feed(cx, session) {
+        Poll::Ready(Ok(())) => Pin::new(&mut *tls).poll_read(cx, buf),
+        unfed => unfed,
+    };
+    parts(tls).0.finish();
+    read
+}
+
 impl<S> ReadAhead<S> {
     pub(crate) fn new(stream: S) -> Self {
         Self { stream, buffer: Vec::new(), unread: 0..0, wanted: None }
     }
 
     /// Starts a read of up to `wanted` bytes of plaintext. Call [`Self::finish`] in the same poll.
-    pub(crate) fn start(&mut self, wanted: usize) {
+    fn start(&mut self, wanted: usize) {
         self.wanted = Some(wanted);
     }
 
@@ -47,7 +69,7 @@ impl<S> ReadAhead<S> {
     }
 
     /// Returns the buffer to the thread.
-    pub(crate) fn finish(&mut self) {
+    fn finish(&mut self) {
         if self.buffer.len() == SCRATCH_BYTES {
             let rest = self.buffer[self.unread.clone()].to_vec();
             self.unread = 0..rest.len();
@@ -61,7 +83,7 @@ impl<S> ReadAhead<S> {
 impl<S: AsyncRead + Unpin> ReadAhead<S> {
     /// Gives `session` a whole record before it parses. Otherwise it parses after each step, and
     /// moves the incomplete record onto itself, which musl does one byte at a time.
-    pub(crate) fn poll_feed<D>(
+    fn poll_feed<D>(
         &mut self,
         cx: &mut Context<'_>,
         session: &mut ConnectionCommon<D>,

@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server;
 
 use crate::handshake_limit::HandshakeLimit;
-use crate::read_ahead::{RECORD_BYTES, ReadAhead};
+use crate::read_ahead::{RECORD_BYTES, ReadAhead, poll_plaintext};
 
 /// File bytes read and encrypted at a time: sixteen maximum-size TLS records.
 const CHUNK: usize = 256 << 10;
@@ -86,14 +86,7 @@ impl AsyncRead for TlsStream {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let (ahead, session) = self.inner.get_mut();
-        ahead.start(buf.remaining());
-        let read = match ahead.poll_feed(cx, session) {
-            Poll::Ready(Ok(())) => Pin::new(&mut self.inner).poll_read(cx, buf),
-            unfed => unfed,
-        };
-        self.inner.get_mut().0.finish();
-        read
+        poll_plaintext(&mut self.inner, tokio_rustls::server::TlsStream::get_mut, cx, buf)
     }
 }
 
