@@ -13,6 +13,10 @@ pub const STALLED: &str = "Stalled";
 pub const WARNING: &str = "Warning";
 /// The reason of `Ready` before the operator has seen a resource.
 pub const NOT_RECONCILED: &str = "NotReconciled";
+/// The reason of a KafkaCluster's `Reconciling` during an adoption, while all nodes are in sync.
+pub const ADOPTING: &str = "Adopting";
+/// The reason of a KafkaCluster's `Reconciling` while the node `spec.adoption.next` may stop.
+pub const NODE_MAY_STOP: &str = "NodeMayStop";
 
 /// Schema of `status.conditions`: `metav1.Condition`, one per type.
 pub(crate) fn conditions(_: &mut SchemaGenerator) -> Schema {

@@ -3,14 +3,18 @@
 //! The command keeps no state of its own. `spec.adoption` of the KafkaCluster and the pod lists of
 //! the StrimziPodSets say who runs each node, and annotations record what going back must restore.
 //! A node never runs twice, because both kinds of pod have the same name.
+//!
+//! [`run`] observes the cluster, asks [`next_step`] what to do, executes that step and repeats.
 
 mod checks;
 mod confirm;
 mod convert;
 mod found;
 mod nodes;
+mod objects;
 mod owners;
 mod preflight;
+mod step;
 mod unsupported;
 mod wait;
 
@@ -18,15 +22,22 @@ use std::num::NonZeroUsize;
 
 use clap::{ArgGroup, Args, Subcommand};
 use futures::{StreamExt, stream};
+use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use self::convert::Converted;
-use self::found::{Found, Scope, name_of};
+use self::found::{Found, Members, node_selector};
+use self::objects::{CONFIG_MAP, CONFIRMED, POLICY, REQUESTS, Scope, name_in, name_of};
+use self::step::{Done, Goal, Step, next_step};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
-use crate::kubernetes::KAFKA_CLUSTER;
+use crate::kubernetes::{ApiKind, KAFKA_CLUSTER};
 use crate::output::{Report, Table};
 use crate::text::print_note;
+
+const BUDGET: ApiKind = ApiKind::new("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets");
+const RETURNED: &str =
+    "Strimzi runs all nodes again. Remove the pause annotation from its Kafka.\n";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Adopt {
@@ -54,6 +65,14 @@ pub(crate) struct Strimzi {
     confirm: bool,
 }
 
+/// What one run of the command carries from step to step.
+#[derive(Default)]
+struct Run {
+    done: Done,
+    members: Members,
+    converted: Converted,
+}
+
 pub(crate) async fn run(connection: &ConnectionArguments, command: &Adopt) -> Result<Report> {
     let Adopt::Strimzi(Strimzi { name, nodes, back, confirm }) = command;
     let kubernetes = connection.kubernetes()?;
@@ -63,42 +82,117 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &Adopt) -> Re
         ));
     }
     let scope = &Scope { namespace: kubernetes.namespace().await?, name: name.clone() };
-    let found = Box::pin(Found::read(scope)).await?;
-    if found.is_confirmed() {
-        if !confirm {
-            let text =
-                format!("the adoption of {name} is confirmed: only --confirm can be repeated");
-            return Err(Error::Failed(text));
+    let goal = match nodes {
+        Some(count) => Goal::Nodes(count.get()),
+        None if *back => Goal::Back,
+        None if *confirm => Goal::Confirm,
+        None => Goal::Plan,
+    };
+    let mut run = Run::default();
+    loop {
+        let found = Box::pin(Found::read(scope)).await?;
+        let step = next_step(&found, goal, &run.done)?;
+        if let Some(report) = Box::pin(run.execute(scope, &found, goal, &step)).await? {
+            return Ok(report);
         }
-        return Box::pin(confirm::run(scope, &found)).await;
-    }
-    if *back {
-        return Box::pin(nodes::back(scope, &found)).await;
-    }
-    if found.cluster.is_none() && found.kafka["status"]["clusterId"].is_null() {
-        return Err(Error::Failed(format!(
-            "Kafka {name} has never been Ready: let Strimzi finish"
-        )));
-    }
-    let mut converted = convert::convert(&found);
-    converted.blockers.extend(checks::blockers(&found, &converted, jiff::Timestamp::now()));
-    converted.blockers.extend(rejections(scope, &found, &converted).await);
-    if !converted.blockers.is_empty() || nodes.is_none() && !confirm {
-        return Ok(plan(&found, converted));
-    }
-    match nodes {
-        Some(count) => {
-            Box::pin(nodes::forward(scope, &found, &converted.cluster, count.get())).await?;
-            Ok(plan(&Box::pin(Found::read(scope)).await?, Converted::default()))
-        }
-        None => Box::pin(confirm::run(scope, &found)).await,
+        run.done.0.push(step);
     }
 }
 
+impl Run {
+    /// Returns a report if the step ends the command.
+    async fn execute(
+        &mut self,
+        scope: &Scope,
+        found: &Found,
+        goal: Goal,
+        step: &Step,
+    ) -> Result<Option<Report>> {
+        let Scope { namespace, name } = scope;
+        match step {
+            Step::Note(text) => print_note(text),
+            Step::Check => {
+                self.converted = Box::pin(check(scope, found, goal)).await?;
+                if goal == Goal::Plan || !self.converted.blockers.is_empty() {
+                    return Ok(Some(plan(found, &self.converted, &self.done)));
+                }
+            }
+            Step::ReleaseOwners => owners::edit_all(scope, found, owners::release).await?,
+            Step::Fence => nodes::fence(scope).await?,
+            Step::CreateCluster => create_cluster(scope, self.converted.cluster.take()).await?,
+            Step::Node(id, step) => {
+                if let Some(node) = found.nodes.iter().find(|it| it.id == *id) {
+                    Box::pin(nodes::execute(scope, node, *step)).await?;
+                }
+            }
+            Step::AwaitInSync => nodes::await_in_sync(scope).await?,
+            Step::ReportNodes => return Ok(Some(plan(found, &Converted::default(), &self.done))),
+            Step::AwaitPodsReady => nodes::await_ready(scope, &found.nodes).await?,
+            Step::DeleteCluster => namespace.delete(KAFKA_CLUSTER, name).await?,
+            Step::DeleteLeftovers => nodes::delete_leftovers(scope).await?,
+            Step::RestoreOwners => {
+                owners::edit_all(scope, found, |it| owners::restore(found, it)).await?;
+            }
+            Step::ReportBack => return Ok(Some(Report::default().with_text(RETURNED.to_owned()))),
+            Step::Confirm => scope.patch(KAFKA_CLUSTER, name, confirmation()).await?,
+            Step::StopEntityOperator => confirm::stop_entity_operator(scope).await?,
+            Step::ConvertMembers => {
+                self.members = Members::read(scope).await?;
+                self.converted = confirm::convert(found, &self.members)?;
+            }
+            Step::ReleaseUserSecrets => confirm::release_secrets(scope, &self.members).await?,
+            Step::CreateMembers => confirm::create(scope, &self.members, &self.converted).await?,
+            Step::UnmanageTopics => confirm::unmanage_topics(scope, &self.members).await?,
+            Step::TakeOverObjects => {
+                owners::edit_all(scope, found, |it| owners::take_over(name, it)).await?;
+            }
+            Step::DeleteBudget => namespace.delete(BUDGET, &format!("{name}-kafka")).await?,
+            Step::EndAdoption => {
+                scope.patch(KAFKA_CLUSTER, name, json!({"spec": {"adoption": null}})).await?;
+            }
+            Step::AwaitReconciled => wait::cluster(scope, None).await?,
+            Step::DeletePolicies => {
+                for policy in &found.objects.policies {
+                    namespace.delete(POLICY, name_in(&policy.metadata)).await?;
+                }
+            }
+            Step::ReportManifests => return confirm::manifests(scope, found).await.map(Some),
+        }
+        Ok(None)
+    }
+}
+
+async fn create_cluster(scope: &Scope, converted: Value) -> Result<()> {
+    // The run has started with a KafkaCluster, or has created one before.
+    if converted.is_null() {
+        return Err(Error::NotFound(format!("KafkaCluster {} is gone", scope.name)));
+    }
+    scope.namespace.create(KAFKA_CLUSTER, &converted).await.map(drop)
+}
+
+fn confirmation() -> Value {
+    let metadata = json!({"annotations": {CONFIRMED: "true"}});
+    json!({"metadata": metadata, "spec": {"adoption": {"confirmed": true}}})
+}
+
+/// Converts Strimzi's resources, and collects the blockers of `goal`.
+async fn check(scope: &Scope, found: &Found, goal: Goal) -> Result<Converted> {
+    let members = Members::read(scope).await?;
+    let maps: Vec<ConfigMap> = scope.select(CONFIG_MAP, &node_selector(&scope.name)).await?;
+    let mut converted = convert::convert(found, &members);
+    if !matches!(goal, Goal::Nodes(_)) {
+        converted.blockers.append(&mut converted.unready);
+    }
+    let now = jiff::Timestamp::now();
+    converted.blockers.extend(checks::blockers(found, &members, &maps, &converted.cluster, now));
+    let rejected = rejections(scope, &converted).await;
+    converted.blockers.extend(rejected);
+    Ok(converted)
+}
+
 /// Asks the API server whether it would accept the new resources.
-async fn rejections(scope: &Scope, found: &Found, converted: &Converted) -> Vec<String> {
-    let is_new = found.cluster.is_none() && !converted.cluster.is_null();
-    let cluster = is_new.then_some((KAFKA_CLUSTER, &converted.cluster));
+async fn rejections(scope: &Scope, converted: &Converted) -> Vec<String> {
+    let cluster = (!converted.cluster.is_null()).then_some((KAFKA_CLUSTER, &converted.cluster));
     let all: Vec<_> = cluster.into_iter().chain(converted.members()).collect();
     print_note(&format!("checking {} resources", all.len()));
     let checks = all.into_iter().map(async |(kind, resource): (_, &Value)| {
@@ -111,17 +205,17 @@ async fn rejections(scope: &Scope, found: &Found, converted: &Converted) -> Vec<
             error => Some(error.to_string()),
         }
     });
-    let results = stream::iter(checks).buffered(found::REQUESTS).collect::<Vec<_>>().await;
+    let results = stream::iter(checks).buffered(REQUESTS).collect::<Vec<_>>().await;
     let mut rejections: Vec<String> = results.into_iter().flatten().collect();
     rejections.dedup();
     rejections
 }
 
 /// Lists the nodes in the order of their replacement.
-fn plan(found: &Found, converted: Converted) -> Report {
+fn plan(found: &Found, converted: &Converted, done: &Done) -> Report {
     let mut table = Table::new(&["pod", "node", "roles", "runs"]);
-    for node in found.nodes() {
-        let runs = match (found.is_foreign(node.id), found.listed_pod(&node)) {
+    for node in &found.nodes {
+        let runs = match (node.is_foreign, &node.listed) {
             (true, Some(_)) => "Strimzi",
             (false, None) => "Barnabas",
             (true, None) => "neither",
@@ -130,13 +224,15 @@ fn plan(found: &Found, converted: Converted) -> Report {
         table.push([json!(node.pod), json!(node.id), json!(node.roles), json!(runs)]);
     }
     let mut report = Report::from_table("nodes", table);
-    report.warnings = converted.notes;
-    let blockers = converted.blockers.into_iter().map(|it| format!("blocker: {it}"));
+    report.warnings.clone_from(&converted.notes);
+    let blockers = converted.blockers.iter().map(|it| format!("blocker: {it}"));
     report.failures = blockers.map(Error::Failed).collect();
     if !report.failures.is_empty() {
-        let text = "nothing was changed. Resolve the blockers, such as by removing a setting while \
-                    Strimzi is unpaused, or copy the cluster: barnabas import-strimzi --link";
-        report.failures.push(Error::Failed(text.to_owned()));
+        report.failures.push(Error::Failed(format!(
+            "{}. Resolve the blockers, such as by removing a setting while Strimzi is unpaused, or \
+             copy the cluster: barnabas import-strimzi --link",
+            done.changes()
+        )));
     }
     report
 }

@@ -1,6 +1,15 @@
 //! The reasons of a KafkaCluster.
 
+use barnabas_crds::condition::{ADOPTING, NODE_MAY_STOP};
+
 use super::table::reasons;
+
+// `barnabas adopt` waits for these reasons.
+#[expect(non_upper_case_globals, reason = "spelled as users see them")]
+impl Reason {
+    pub(crate) const Adopting: Self = Self(Name::Declared(&ADOPTING));
+    pub(crate) const NodeMayStop: Self = Self(Name::Declared(&NODE_MAY_STOP));
+}
 
 reasons! {
     "KafkaCluster: Stalled",
@@ -93,7 +102,7 @@ reasons! {
     "KafkaCluster: Reconciling",
     "These reasons appear in the `DOING` column. Most end by themselves, so act only if one \
      lasts." {
-        Adopting, NodeMayStop:
+        [Adopting], [NodeMayStop]:
             "The cluster is being [adopted from Strimzi](../data/adopt-strimzi.md).",
             "Continue with `barnabas adopt strimzi`, or go back.";
         PartitionsOffline:

@@ -4,7 +4,7 @@
 ///
 /// ```text
 /// "Heading", "Optional introduction." {
-///     NewReason, [ReasonOfAnotherTable]: "Meaning.", "Remedy, unless all is well.";
+///     NewReason, [ReasonDeclaredElsewhere]: "Meaning.", "Remedy, unless all is well.";
 /// }
 /// ```
 ///

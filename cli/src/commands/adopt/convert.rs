@@ -5,9 +5,10 @@
 use barnabas_crds::user::check_password;
 use serde_json::{Value, json};
 
-use super::found::{Found, PAUSE, annotation, name_of, named, node_ids};
+use super::found::{Found, Members, Objects, secret_value};
+use super::objects::{PAUSE, name_of};
 use super::unsupported;
-use crate::kubernetes::{ApiKind, KAFKA_TOPIC, KAFKA_USER, condition, items, secret_text};
+use crate::kubernetes::{ApiKind, KAFKA_TOPIC, KAFKA_USER, condition, items};
 use crate::strimzi::object::{Mode, Notes, Object, dotted_path, put, resource};
 use crate::strimzi::{cluster, topic, user};
 
@@ -60,6 +61,8 @@ pub(super) struct Converted {
     pub users: Vec<Value>,
     pub notes: Vec<String>,
     pub blockers: Vec<String>,
+    /// The topics and users whose spec Strimzi has not applied. These block only `--confirm`.
+    pub unready: Vec<String>,
 }
 
 impl Converted {
@@ -74,27 +77,27 @@ impl Converted {
 struct Findings {
     notes: Notes,
     blockers: Notes,
+    unready: Notes,
 }
 
-pub(super) fn convert(found: &Found) -> Converted {
-    let mut findings = Findings::default();
+pub(super) fn convert(found: &Found, members: &Members) -> Converted {
+    let (objects, mut findings) = (&found.objects, Findings::default());
     // Strimzi is paused or gone by then, so that its resources say nothing about the nodes.
     let is_new = found.cluster.is_none();
-    let cluster = if is_new { convert_cluster(found, &mut findings) } else { Value::Null };
-    if let Some(adopted) = found.cluster.as_ref().filter(|_| found.has_kafka())
-        && authorization(&mut read(&found.kafka)) != adopted["spec"]["authorization"]
+    let cluster = if is_new { convert_cluster(found, members, &mut findings) } else { Value::Null };
+    if !is_new
+        && found.has_kafka()
+        && authorization(&mut read(&objects.kafka)) != objects.cluster["spec"]["authorization"]
     {
         let text = "its authorization has changed, which has no effect: revert the edit, and make \
                     it in the KafkaCluster after --confirm";
-        findings.blockers.add("Kafka", &found.name, text);
+        findings.blockers.add("Kafka", &objects.name, text);
     }
-    let voters =
-        found.nodes().iter().filter(|it| it.roles.iter().any(|it| it == "controller")).count();
-    if voters < 3 {
+    if found.nodes.iter().filter(|it| it.is_controller()).count() < 3 {
         let text = "is unavailable while a controller is replaced, because it has fewer than three";
-        findings.notes.add("Kafka", &found.name, text);
+        findings.notes.add("Kafka", &objects.name, text);
     }
-    let mut converted = Converted { cluster, ..members(found, findings) };
+    let mut converted = Converted { cluster, ..topics_and_users(found, members, findings) };
     converted.notes.extend([
         "Barnabas's pods keep the labels strimzi.io/cluster, kind and name, but not Strimzi's \
          others or those of its resources: check your NetworkPolicies, Services and PodMonitors"
@@ -107,11 +110,11 @@ pub(super) fn convert(found: &Found) -> Converted {
 }
 
 /// Converts only the topics and users.
-pub(super) fn convert_members(found: &Found) -> Converted {
-    members(found, Findings::default())
+pub(super) fn convert_members(found: &Found, members: &Members) -> Converted {
+    topics_and_users(found, members, Findings::default())
 }
 
-fn members(found: &Found, mut findings: Findings) -> Converted {
+fn topics_and_users(found: &Found, members: &Members, mut findings: Findings) -> Converted {
     let mut convert = |raw: &Value, spec: &dyn Fn(&mut Object) -> Result<Value, Skip>| {
         let mut object = read(raw);
         let (kind, name) = (object.kind.clone(), object.name.clone());
@@ -122,15 +125,17 @@ fn members(found: &Found, mut findings: Findings) -> Converted {
             }
             Err(Skip::Unmanaged(why)) => findings.notes.add(&kind, &name, why),
             Err(Skip::Blocker(why)) => findings.blockers.add(&kind, &name, &why),
+            Err(Skip::Unready(why)) => findings.unready.add(&kind, &name, &why),
         }
         None
     };
     let topic = |it: &mut Object| topic::spec(it).map_err(Skip::Unmanaged);
-    let topics = found.topics.iter().filter_map(|it| convert(it, &topic)).collect();
-    let users =
-        found.users.iter().filter_map(|it| convert(it, &|it| user_spec(found, it))).collect();
-    let (notes, blockers) = (findings.notes.lines(), findings.blockers.lines());
-    Converted { cluster: Value::Null, topics, users, notes, blockers }
+    let topics = members.topics.iter().filter_map(|it| convert(it, &topic)).collect();
+    let user = |it: &mut Object| user_spec(&found.objects, members, it);
+    let users = members.users.iter().filter_map(|it| convert(it, &user)).collect();
+    let [notes, blockers, unready] =
+        [findings.notes, findings.blockers, findings.unready].map(Notes::lines);
+    Converted { cluster: Value::Null, topics, users, notes, blockers, unready }
 }
 
 /// Why a topic or user gets no resource.
@@ -138,6 +143,7 @@ enum Skip {
     /// It stays in Kafka as it is.
     Unmanaged(&'static str),
     Blocker(String),
+    Unready(String),
 }
 
 /// Drops the metadata, which belongs to the user's tools and to Strimzi.
@@ -151,48 +157,47 @@ fn read(raw: &Value) -> Object {
 
 /// Barnabas would apply a spec that Strimzi has not applied.
 fn check_state(found: &Found, raw: &Value) -> Result<(), Skip> {
-    if !raw["metadata"]["deletionTimestamp"].is_null() || annotation(raw, PAUSE) == Some("true") {
+    let metadata = &raw["metadata"];
+    if !metadata["deletionTimestamp"].is_null() || metadata["annotations"][PAUSE] == "true" {
         return Err(Skip::Unmanaged("left out: it is paused or being deleted"));
     }
     // The confirmation checks this first. Stopping the Entity Operator can then fail a resource.
     let was_ready =
         found.is_confirmed() || condition(raw, "Ready").is_some_and(|it| it["status"] == "True");
-    let is_ready =
-        was_ready && raw["status"]["observedGeneration"] == raw["metadata"]["generation"];
+    let is_ready = was_ready && raw["status"]["observedGeneration"] == metadata["generation"];
     match condition(raw, "Warning") {
-        _ if !is_ready => Err(Skip::Blocker("is not Ready in Strimzi: correct it".into())),
+        _ if !is_ready => Err(Skip::Unready("is not Ready in Strimzi: correct it".into())),
         Some(it) if raw["kind"] == "KafkaTopic" => {
-            Err(Skip::Blocker(format!("has settings that Strimzi ignores: {}", it["message"])))
+            Err(Skip::Unready(format!("has settings that Strimzi ignores: {}", it["message"])))
         }
         _ => Ok(()),
     }
 }
 
-fn user_spec(found: &Found, user: &mut Object) -> Result<Value, Skip> {
+fn user_spec(objects: &Objects, members: &Members, user: &mut Object) -> Result<Value, Skip> {
     let kind = user.peek("/spec/authentication/type").as_str().unwrap_or("none");
     let kind = kind.trim_end_matches("-external");
-    let adopted = found.cluster.as_ref().map(|it| &it["spec"]["listeners"]);
-    let mut listeners = items(adopted.unwrap_or(&found.kafka["spec"]["kafka"]["listeners"]));
+    let adopted = objects.cluster.pointer("/spec/listeners");
+    let mut listeners = items(adopted.unwrap_or(&objects.kafka["spec"]["kafka"]["listeners"]));
     if !listeners.any(|it| it["authentication"]["type"] == kind) {
         return Err(Skip::Unmanaged(
             "left out: no listener accepts its credentials. Its ACLs and quotas stay in Kafka",
         ));
     }
     // Strimzi copies a provided password to the user's Secret.
-    let secret = named(&found.secrets, &user.name).filter(|it| !it["data"]["password"].is_null());
-    if let Some(secret) = secret {
-        let password = secret_text(secret, "password").unwrap_or_else(|| '\u{fffd}'.into());
-        check_password(password.as_bytes())
-            .map_err(|why| Skip::Blocker(format!("its password {why}")))?;
+    let secret = members.secrets.get(&user.name);
+    if let Some(password) = secret.and_then(|it| secret_value(it, "password")) {
+        check_password(password).map_err(|why| Skip::Blocker(format!("its password {why}")))?;
     }
     user::spec(user, false, None).map_err(Skip::Blocker)
 }
 
-fn convert_cluster(found: &Found, findings: &mut Findings) -> Value {
-    let mut kafka = read(&found.kafka);
-    let mut pools: Vec<Object> = found.pools.iter().map(read).collect();
-    let mut block = |why: &str| findings.blockers.add("Kafka", &found.name, why);
-    unsupported::settings(found).iter().for_each(|why| block(why));
+fn convert_cluster(found: &Found, members: &Members, findings: &mut Findings) -> Value {
+    let objects = &found.objects;
+    let mut kafka = read(&objects.kafka);
+    let mut pools: Vec<Object> = objects.pools.iter().map(read).collect();
+    let mut block = |why: &str| findings.blockers.add("Kafka", &objects.name, why);
+    unsupported::settings(objects, members).iter().for_each(|why| block(why));
     let authorization = authorization(&mut kafka);
     drop_harmless(&mut kafka, &mut pools, &mut findings.notes);
     let mut spec = match cluster::spec(&mut kafka, &mut pools, false) {
@@ -204,21 +209,21 @@ fn convert_cluster(found: &Found, findings: &mut Findings) -> Value {
     };
     for pool in spec["nodePools"].as_array_mut().into_iter().flatten() {
         let name = pool["name"].as_str().unwrap_or_default().to_owned();
-        let Some(raw) = named(&found.pools, &name) else { continue };
+        let Some(raw) = objects.pools.iter().find(|it| name_of(it) == name) else { continue };
         if let Err(why) = keep_nodes(raw, pool) {
             findings.blockers.add("KafkaNodePool", name_of(raw), why);
         }
     }
-    keep_behavior(found, &mut spec);
-    let foreign: Vec<i64> = found.nodes().iter().rev().map(|node| node.id).collect();
+    keep_behavior(objects, &mut spec);
+    let foreign: Vec<i32> = found.nodes.iter().rev().map(|node| node.id).collect();
     spec["layout"] = json!("Strimzi");
     spec["authorization"] = authorization;
     spec["adoption"] = json!({"foreignNodes": foreign});
-    put(&mut spec, "clusterId", found.kafka["status"]["clusterId"].clone());
+    put(&mut spec, "clusterId", objects.kafka["status"]["clusterId"].clone());
     for object in pools.into_iter().chain([kafka]) {
         object.finish(&mut findings.blockers);
     }
-    resource("KafkaCluster", &found.name, &spec)
+    resource("KafkaCluster", &objects.name, &spec)
 }
 
 /// Another type than `simple` stays in the resource, and is reported.
@@ -270,7 +275,8 @@ fn drop_harmless(kafka: &mut Object, pools: &mut [Object], notes: &mut Notes) {
 
 /// Gives a converted pool the node IDs and the volume of the `raw` one.
 fn keep_nodes(raw: &Value, pool: &mut Value) -> Result<(), &'static str> {
-    let (ids, storage) = (node_ids(raw), &raw["spec"]["storage"]);
+    let mut ids: Vec<i64> = items(&raw["status"]["nodeIds"]).filter_map(Value::as_i64).collect();
+    ids.sort_unstable();
     if raw["spec"]["replicas"] != ids.len() {
         return Err("has not been scaled to its replicas: let Strimzi finish");
     }
@@ -278,21 +284,21 @@ fn keep_nodes(raw: &Value, pool: &mut Value) -> Result<(), &'static str> {
         return Err("has node IDs that are not consecutive, which a StatefulSet cannot run");
     }
     pool["firstNodeId"] = json!(ids.first());
-    put(&mut pool["storage"], "volumeId", storage["volumes"][0]["id"].clone());
+    put(&mut pool["storage"], "volumeId", raw["spec"]["storage"]["volumes"][0]["id"].clone());
     Ok(())
 }
 
 /// Spells out what Strimzi and Kafka do by default, where the operator's defaults differ.
-fn keep_behavior(found: &Found, spec: &mut Value) {
+fn keep_behavior(objects: &Objects, spec: &mut Value) {
     for name in ["default.replication.factor", "min.insync.replicas"] {
         if spec["config"][name].is_null() {
             spec["config"][name] = json!(1);
         }
     }
-    if found.policies.is_empty() {
+    if objects.policies.is_empty() {
         spec["networkPolicy"] = json!("Unmanaged");
     }
-    let raw = items(&found.kafka["spec"]["kafka"]["listeners"]);
+    let raw = items(&objects.kafka["spec"]["kafka"]["listeners"]);
     for (listener, raw) in spec["listeners"].as_array_mut().into_iter().flatten().zip(raw) {
         let has_bootstrap = raw["configuration"]["createBootstrapService"] != false;
         if listener["type"] == "loadBalancer" && has_bootstrap && listener["bootstrap"].is_null() {

@@ -1,190 +1,262 @@
-//! The objects of a Strimzi cluster and of its adoption.
+//! The observed state of a Strimzi cluster and of its adoption.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::cluster::STRIMZI_CLUSTER;
+use k8s_openapi::api::core::v1::{Pod, PodSpec, Secret, Service};
 use serde_json::Value;
 
+use super::objects::{
+    ACCOUNT, CONFIRMED, Cluster, KAFKA, Kafka, KafkaNodePool, PAUSE, POD_SET, POLICY, POOL, PodSet,
+    Resource, SAVED_POD, STATEFUL_SET, Scope, TOPIC, USER, active, annotation, name_in, name_of,
+    parse,
+};
 use crate::error::{Error, Result};
-use crate::kubernetes::{ApiKind, CLAIM, KAFKA_CLUSTER, Namespace, SECRET, SERVICE, items};
+use crate::kubernetes::{CLAIM, KAFKA_CLUSTER, POD, SECRET, SERVICE};
 
-const GROUP: &str = "kafka.strimzi.io";
-pub(super) const KAFKA: ApiKind = ApiKind::new(GROUP, "v1", "Kafka", "kafkas");
-const POOL: ApiKind = ApiKind::new(GROUP, "v1", "KafkaNodePool", "kafkanodepools");
-pub(super) const TOPIC: ApiKind = ApiKind::new(GROUP, "v1", "KafkaTopic", "kafkatopics");
-const USER: ApiKind = ApiKind::new(GROUP, "v1", "KafkaUser", "kafkausers");
-pub(super) const POD_SET: ApiKind =
-    ApiKind::new("core.strimzi.io", "v1", "StrimziPodSet", "strimzipodsets");
-const CONFIG_MAP: ApiKind = ApiKind::new("", "v1", "ConfigMap", "configmaps");
-pub(super) const POLICY: ApiKind =
-    ApiKind::new("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies");
-pub(super) const STATEFUL_SET: ApiKind = ApiKind::new("apps", "v1", "StatefulSet", "statefulsets");
-
-/// KafkaCluster annotation that is set from the first step that cannot be undone.
-pub(super) const CONFIRMED: &str = "kafka.barnabas.dev/adoption-confirmed";
-pub(super) const PAUSE: &str = "strimzi.io/pause-reconciliation";
-/// Maximum number of concurrent requests.
-pub(super) const REQUESTS: usize = 16;
-
-/// The cluster to adopt.
-pub(super) struct Scope {
-    pub namespace: Namespace,
-    pub name: String,
+/// The state that the next step depends on. Its size does not grow with the topics and users.
+pub(super) struct Found {
+    pub objects: Objects,
+    pub kafka: Option<Kafka>,
+    pub cluster: Option<Cluster>,
+    pub pools: Vec<KafkaNodePool>,
+    /// In the order of their replacement: brokers before controllers, and the highest ID first,
+    /// because a StatefulSet can only grow at its ends.
+    pub nodes: Vec<Node>,
+    /// The ServiceAccounts of Strimzi's pods that no longer exist.
+    pub missing_accounts: BTreeSet<String>,
 }
 
-/// Has no `Debug`, because it holds private keys.
+/// The cluster's objects. Those that the converters read are JSON, and null if they do not exist.
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct Objects {
     pub name: String,
-    /// Null once it is deleted.
     pub kafka: Value,
-    /// Barnabas's KafkaCluster.
-    pub cluster: Option<Value>,
+    pub cluster: Value,
     pub pools: Vec<Value>,
-    pub pod_sets: Vec<Value>,
+    pub pod_sets: Vec<PodSet>,
+    pub pods: Vec<Resource>,
+    pub claims: Vec<Resource>,
+    pub services: Vec<Service>,
+    pub policies: Vec<Resource>,
+}
+
+/// Strimzi's topics and users, and the Secrets by name. Has no `Debug`, because of private keys.
+#[derive(Default)]
+pub(super) struct Members {
     pub topics: Vec<Value>,
     pub users: Vec<Value>,
-    pub claims: Vec<Value>,
-    pub secrets: Vec<Value>,
-    pub config_maps: Vec<Value>,
-    /// The Services and NetworkPolicies of the nodes.
-    pub services: Vec<Value>,
-    pub policies: Vec<Value>,
+    pub secrets: BTreeMap<String, Secret>,
 }
 
-/// A node of either kind.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A node of either side.
 pub(super) struct Node {
-    pub id: i64,
+    pub id: i32,
     /// Name of its StrimziPodSet and StatefulSet.
     pub set: String,
     pub pod: String,
     pub roles: Vec<String>,
+    /// Whether `spec.adoption` leaves the node to Strimzi.
+    pub is_foreign: bool,
+    /// The node's entry in the StrimziPodSet.
+    pub listed: Option<Value>,
+    /// The copy of that entry, which the command stores before it stops the node.
+    pub saved: Option<Value>,
+    /// The spec of the listed or the saved pod.
+    pub strimzi_spec: PodSpec,
+    /// The owner of the node's current pod.
+    pub runner: Option<Side>,
+    pub claims: Vec<String>,
+    /// The Services that select only this node, and whose pod each selects.
+    pub services: Vec<(String, Side)>,
+}
+
+/// One of the two operators.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Side {
+    Strimzi,
+    Barnabas,
+}
+
+impl Side {
+    const BOTH: [Self; 2] = [Self::Strimzi, Self::Barnabas];
+
+    /// The kind that owns this side's pods.
+    pub(super) fn pod_owner(self) -> &'static str {
+        if self == Self::Strimzi { POD_SET.name } else { STATEFUL_SET.name }
+    }
+
+    /// The label with the name of this side's pods. No label names both.
+    pub(super) fn pod_label(self) -> &'static str {
+        match self {
+            Self::Strimzi => "strimzi.io/pod-name",
+            Self::Barnabas => "statefulset.kubernetes.io/pod-name",
+        }
+    }
 }
 
 impl Found {
-    pub(super) async fn read(Scope { namespace, name }: &Scope) -> Result<Self> {
-        let cluster = namespace.find(KAFKA_CLUSTER, name).await?;
-        let kafka = namespace.find(KAFKA, name).await?.unwrap_or_default();
-        let is_other =
-            |it: &Value| it["spec"]["adoption"].is_null() && annotation(it, CONFIRMED).is_none();
-        if cluster.as_ref().is_some_and(is_other) {
-            let text = format!("KafkaCluster {name} exists and was not adopted from Strimzi");
-            return Err(Error::Failed(text));
-        }
-        if kafka.is_null() && cluster.is_none() {
+    pub(super) async fn read(scope: &Scope) -> Result<Self> {
+        let (name, of_nodes) = (&scope.name, node_selector(&scope.name));
+        let mut found = Self::new(Objects {
+            name: name.clone(),
+            cluster: scope.find(KAFKA_CLUSTER, name).await?.unwrap_or(Value::Null),
+            kafka: scope.find(KAFKA, name).await?.unwrap_or(Value::Null),
+            pools: scope.select(POOL, &format!("{STRIMZI_CLUSTER}={name}")).await?,
+            pod_sets: scope.select(POD_SET, &of_nodes).await?,
+            pods: scope.select(POD, &of_nodes).await?,
+            claims: scope.select(CLAIM, &of_nodes).await?,
+            services: scope.select(SERVICE, &of_nodes).await?,
+            policies: scope.select(POLICY, &of_nodes).await?,
+        })?;
+        if found.kafka.is_none() && found.cluster.is_none() {
             return Err(Error::NotFound(format!(
                 "namespace {} has no Kafka {name} of Strimzi 1.2: check the name and -n",
-                namespace.name
+                scope.namespace.name
             )));
         }
-        let labels = format!("{STRIMZI_CLUSTER}={name}");
-        let of_nodes = format!("{labels},strimzi.io/name={name}-kafka");
-        let select = async |kind, labels| match namespace.select(kind, labels).await {
-            // Strimzi may have been uninstalled.
-            Err(Error::NotFound(_)) => Ok(Vec::new()),
-            other => other,
+        let accounts =
+            found.nodes.iter().filter_map(|it| it.strimzi_spec.service_account_name.clone());
+        for account in accounts.collect::<BTreeSet<_>>() {
+            if scope.find::<Resource>(ACCOUNT, &account).await?.is_none() {
+                found.missing_accounts.insert(account);
+            }
+        }
+        Ok(found)
+    }
+
+    pub(super) fn new(objects: Objects) -> Result<Self> {
+        let found = Self {
+            kafka: parse(&objects.kafka)?,
+            cluster: parse(&objects.cluster)?,
+            pools: objects.pools.iter().map(parse).collect::<Result<_>>()?,
+            objects,
+            nodes: Vec::new(),
+            missing_accounts: BTreeSet::new(),
         };
-        Ok(Self {
-            name: name.clone(),
-            kafka,
-            cluster,
-            pools: select(POOL, &labels).await?,
-            pod_sets: select(POD_SET, &of_nodes).await?,
-            topics: select(TOPIC, &labels).await?,
-            users: select(USER, &labels).await?,
-            claims: select(CLAIM, &of_nodes).await?,
-            secrets: select(SECRET, &labels).await?,
-            config_maps: select(CONFIG_MAP, &of_nodes).await?,
-            services: select(SERVICE, &of_nodes).await?,
-            policies: select(POLICY, &of_nodes).await?,
+        let mut nodes = Vec::new();
+        if let Some(cluster) = &found.cluster {
+            for pool in &cluster.spec.node_pools {
+                for id in pool.first_node_id..pool.first_node_id + pool.replicas {
+                    nodes.push(found.node(&pool.name, &pool.roles, id)?);
+                }
+            }
+        } else {
+            for pool in &found.pools {
+                for id in &pool.status.node_ids {
+                    nodes.push(found.node(name_in(&pool.metadata), &pool.spec.roles, *id)?);
+                }
+            }
+        }
+        nodes.sort_by_key(|node| (node.is_controller(), Reverse(node.id)));
+        Ok(Self { nodes, ..found })
+    }
+
+    fn node(&self, pool: &str, roles: &[String], id: i32) -> Result<Node> {
+        let set = format!("{}-{pool}", self.objects.name);
+        let pod = format!("{set}-{id}");
+        let is_of_node = |claim: &&Resource| {
+            let volume = name_in(&claim.metadata).strip_suffix(&pod);
+            let id = volume.and_then(|it| it.strip_prefix("data-"));
+            id.is_some_and(|id| id.chars().all(|it| it.is_ascii_digit() || it == '-'))
+        };
+        let claims = Vec::from_iter(self.objects.claims.iter().filter(is_of_node));
+        let saved = claims.iter().find_map(|it| annotation(&it.metadata, SAVED_POD));
+        let saved: Option<Value> = saved.and_then(|it| serde_json::from_str(it).ok());
+        let entries = self.pod_set(&set).map(|it| &it.spec.pods);
+        let listed = entries.into_iter().flatten().find(|it| name_of(it) == pod).cloned();
+        let strimzi_pod = listed.as_ref().or(saved.as_ref()).map(parse::<Pod>).transpose()?;
+        let current = self.objects.pods.iter().find(|it| name_in(&it.metadata) == pod);
+        let owners = current.and_then(|it| it.metadata.owner_references.as_ref());
+        let owns = |side: &Side| owners.into_iter().flatten().any(|it| it.kind == side.pod_owner());
+        let service = |it: &Service| {
+            let selector = it.spec.as_ref()?.selector.as_ref()?;
+            let selects = |side: &Side| selector.get(side.pod_label()) == Some(&pod);
+            Some((name_in(&it.metadata).to_owned(), Side::BOTH.into_iter().find(selects)?))
+        };
+        let is_foreign = self.cluster.as_ref().is_none_or(|cluster| {
+            cluster.spec.adoption.as_ref().is_some_and(|it| it.foreign_nodes.contains(&id))
+        });
+        Ok(Node {
+            id,
+            roles: roles.to_vec(),
+            is_foreign,
+            strimzi_spec: strimzi_pod.and_then(|it| it.spec).unwrap_or_default(),
+            runner: Side::BOTH.into_iter().find(owns),
+            claims: claims.iter().map(|it| name_in(&it.metadata).to_owned()).collect(),
+            services: self.objects.services.iter().filter_map(service).collect(),
+            listed,
+            saved,
+            set,
+            pod,
         })
     }
 
+    pub(super) fn pod_set(&self, name: &str) -> Option<&PodSet> {
+        self.objects.pod_sets.iter().find(|it| name_in(&it.metadata) == name)
+    }
+
+    /// Whether the KafkaCluster exists and has `spec.adoption`.
+    pub(super) fn is_adopting(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|it| it.spec.adoption.is_some())
+    }
+
     pub(super) fn is_confirmed(&self) -> bool {
-        self.cluster.as_ref().is_some_and(|it| annotation(it, CONFIRMED).is_some())
+        self.cluster.as_ref().is_some_and(|it| annotation(&it.metadata, CONFIRMED).is_some())
     }
 
     /// Without its Kafka, Strimzi neither starts nor stops a pod.
     pub(super) fn has_kafka(&self) -> bool {
-        !self.kafka.is_null() && self.kafka["metadata"]["deletionTimestamp"].is_null()
+        self.kafka.as_ref().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
     }
 
-    /// Whether Strimzi is to run the node.
-    pub(super) fn is_foreign(&self, id: i64) -> bool {
-        self.cluster.as_ref().is_none_or(|it| foreign_nodes(it).contains(&id))
-    }
-
-    /// All nodes in the order of their replacement: brokers before controllers, and the highest ID
-    /// first, because a StatefulSet can only grow at its ends.
-    pub(super) fn nodes(&self) -> Vec<Node> {
-        let of_pool = |pool: &Value, name: &str, ids: Vec<i64>| {
-            let roles: Vec<String> =
-                items(&pool["roles"]).filter_map(Value::as_str).map(str::to_owned).collect();
-            let set = format!("{}-{name}", self.name);
-            let node = |id| Node {
-                id,
-                pod: format!("{set}-{id}"),
-                set: set.clone(),
-                roles: roles.clone(),
-            };
-            Vec::from_iter(ids.into_iter().map(node))
-        };
-        let adopted = |pool: &Value| {
-            let [first, count] =
-                ["firstNodeId", "replicas"].map(|it| pool[it].as_i64().unwrap_or(0));
-            of_pool(
-                pool,
-                pool["name"].as_str().unwrap_or_default(),
-                (first..first + count).collect(),
-            )
-        };
-        let mut nodes: Vec<Node> = match &self.cluster {
-            Some(cluster) => items(&cluster["spec"]["nodePools"]).flat_map(adopted).collect(),
-            None => self
-                .pools
-                .iter()
-                .flat_map(|it| of_pool(&it["spec"], name_of(it), node_ids(it)))
-                .collect(),
-        };
-        nodes.sort_by_key(|node| (node.roles.iter().any(|it| it == "controller"), -node.id));
-        nodes
-    }
-
-    /// The pod that Strimzi is to run for a node.
-    pub(super) fn listed_pod(&self, node: &Node) -> Option<&Value> {
-        let set = named(&self.pod_sets, &node.set)?;
-        items(&set["spec"]["pods"]).find(|pod| name_of(pod) == node.pod)
-    }
-
-    /// The PVCs with a node's name.
-    pub(super) fn claims_of(&self, node: &Node) -> Vec<&Value> {
-        let is_of_node = |claim: &&Value| {
-            let volume =
-                name_of(claim).strip_suffix(&node.pod).and_then(|it| it.strip_prefix("data-"));
-            volume.is_some_and(|id| id.chars().all(|it| it.is_ascii_digit() || it == '-'))
-        };
-        self.claims.iter().filter(is_of_node).collect()
+    /// Reports that Strimzi is not paused, in which case it takes its nodes back.
+    pub(super) fn pause_problem(&self) -> Option<String> {
+        let kafka = self.kafka.as_ref()?;
+        if annotation(&kafka.metadata, PAUSE) != Some("true") {
+            return Some(format!(
+                "Strimzi is not paused: set the annotation {PAUSE}: \"true\" on the Kafka, in Git \
+                 if it comes from there"
+            ));
+        }
+        let text = "Strimzi has not reported the pause yet: wait for its operator";
+        active(&kafka.status.conditions, "ReconciliationPaused").is_none().then(|| text.to_owned())
     }
 }
 
-/// The sorted IDs of a KafkaNodePool's nodes.
-pub(super) fn node_ids(pool: &Value) -> Vec<i64> {
-    let mut ids: Vec<i64> = items(&pool["status"]["nodeIds"]).filter_map(Value::as_i64).collect();
-    ids.sort_unstable();
-    ids
+impl Members {
+    pub(super) async fn read(scope: &Scope) -> Result<Self> {
+        let labels = format!("{STRIMZI_CLUSTER}={}", scope.name);
+        let by_name = |it: Secret| (name_in(&it.metadata).to_owned(), it);
+        Ok(Self {
+            topics: scope.select(TOPIC, &labels).await?,
+            users: scope.select(USER, &labels).await?,
+            secrets: scope.select(SECRET, &labels).await?.into_iter().map(by_name).collect(),
+        })
+    }
 }
 
-pub(super) fn foreign_nodes(cluster: &Value) -> Vec<i64> {
-    items(&cluster["spec"]["adoption"]["foreignNodes"]).filter_map(Value::as_i64).collect()
+impl Node {
+    pub(super) fn is_controller(&self) -> bool {
+        self.roles.iter().any(|it| it == "controller")
+    }
+
+    /// The pod that Strimzi runs, or would run again.
+    pub(super) fn strimzi_pod(&self) -> Option<&Value> {
+        self.listed.as_ref().or(self.saved.as_ref())
+    }
+
+    pub(super) fn is_routed_to(&self, side: Side) -> bool {
+        self.services.iter().all(|(_, selected)| *selected == side)
+    }
 }
 
-pub(super) fn name_of(object: &Value) -> &str {
-    object["metadata"]["name"].as_str().unwrap_or_default()
+/// The label selector for the objects of the nodes.
+pub(super) fn node_selector(cluster: &str) -> String {
+    format!("{STRIMZI_CLUSTER}={cluster},strimzi.io/name={cluster}-kafka")
 }
 
-pub(super) fn named<'a>(objects: &'a [Value], name: &str) -> Option<&'a Value> {
-    objects.iter().find(|it| name_of(it) == name)
-}
-
-pub(super) fn annotation<'a>(object: &'a Value, name: &str) -> Option<&'a str> {
-    object["metadata"]["annotations"][name].as_str()
+pub(super) fn secret_value<'a>(secret: &'a Secret, key: &str) -> Option<&'a [u8]> {
+    Some(secret.data.as_ref()?.get(key)?.0.as_slice())
 }

@@ -1,103 +1,73 @@
 //! Takes objects out of reach of Strimzi's garbage collection, and puts them back.
 
 use barnabas_crds::cluster::Layout;
+use barnabas_crds::labels::{CLUSTER, FENCED, MANAGED_BY};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 
-use super::found::{Found, POLICY, Scope, annotation, name_of};
+use super::found::{Found, Objects};
+use super::objects::{POLICY, Resource, SAVED_POD, Scope, annotation, label, name_in, parse};
 use crate::error::Result;
-use crate::kubernetes::{ApiKind, CLAIM, SECRET, SERVICE, items};
+use crate::kubernetes::{CLAIM, SECRET, SERVICE};
 
 /// Annotation with the merge patch that undoes [`release`].
-pub(super) const RELEASED: &str = "kafka.barnabas.dev/strimzi-metadata";
-/// PVC annotation with the pod that Strimzi ran on it.
-pub(super) const SAVED_POD: &str = "kafka.barnabas.dev/strimzi-pod";
+const RELEASED: &str = "kafka.barnabas.dev/strimzi-metadata";
 /// Argo CD prunes objects that have this label and no owner.
 pub(super) const INSTANCE: &str = "app.kubernetes.io/instance";
 /// Strimzi also copies other labels by which Argo CD may track its resources.
 const SYNC: &str = "argocd.argoproj.io/sync-options";
 const COMPARE: &str = "argocd.argoproj.io/compare-options";
-const POOL_NAME: &str = "strimzi.io/pool-name";
-/// The labels with the name of Strimzi's pods and of Barnabas's.
-const POD_NAMES: [&str; 2] = ["strimzi.io/pod-name", "statefulset.kubernetes.io/pod-name"];
 
-/// The objects without which the nodes lose their data or their clients.
-fn essential(found: &Found) -> Vec<(ApiKind, &str)> {
-    let cas = Layout::Strimzi.ca_secrets(&found.name).unwrap_or_default();
-    let is_ca = |it: &&Value| cas.iter().any(|ca| ca == name_of(it).trim_end_matches("-cert"));
-    let secrets = found.secrets.iter().filter(is_ca).map(|it| (SECRET, it));
-    let others = [(CLAIM, &found.claims), (SERVICE, &found.services), (POLICY, &found.policies)];
-    let others = others.into_iter().flat_map(|(kind, all)| all.iter().map(move |it| (kind, it)));
-    secrets.chain(others).map(|(kind, it)| (kind, name_of(it))).collect()
-}
-
-/// Applies the patch that `edit` returns to each of the [`essential`] objects.
+/// Applies the patch that `edit` returns to each object without which the nodes lose their data or
+/// their clients.
 pub(super) async fn edit_all(
     scope: &Scope,
     found: &Found,
-    edit: impl Fn(&Value) -> Value,
+    edit: impl Fn(&Resource) -> Value,
 ) -> Result<()> {
-    for (kind, name) in essential(found) {
-        scope.namespace.edit(kind, name, &edit).await?;
+    let Objects { name, claims, services, policies, .. } = &found.objects;
+    for ca in Layout::Strimzi.ca_secrets(name).into_iter().flatten() {
+        scope.edit::<Resource>(SECRET, &ca, &edit).await?;
+        scope.edit::<Resource>(SECRET, &format!("{ca}-cert"), &edit).await?;
+    }
+    let claims = claims.iter().map(|it| (CLAIM, &it.metadata));
+    let services = services.iter().map(|it| (SERVICE, &it.metadata));
+    let policies = policies.iter().map(|it| (POLICY, &it.metadata));
+    for (kind, metadata) in claims.chain(services).chain(policies) {
+        scope.edit::<Resource>(kind, name_in(metadata), &edit).await?;
     }
     Ok(())
 }
 
 /// Removes an object's owners.
-pub(super) fn release(object: &Value) -> Value {
-    let metadata = &object["metadata"];
-    if metadata["ownerReferences"].is_null() {
-        return Value::Null;
-    }
+pub(super) fn release(Resource { metadata, .. }: &Resource) -> Value {
+    let Some(owners) = &metadata.owner_references else { return Value::Null };
     let undo = json!({"metadata": {
-        "ownerReferences": metadata["ownerReferences"],
-        "labels": {INSTANCE: metadata["labels"][INSTANCE]},
-        "annotations": {SYNC: annotation(object, SYNC), COMPARE: annotation(object, COMPARE)},
+        "ownerReferences": owners,
+        "labels": {INSTANCE: label(metadata, INSTANCE)},
+        "annotations": {SYNC: annotation(metadata, SYNC), COMPARE: annotation(metadata, COMPARE)},
     }});
+    let undo = annotation(metadata, RELEASED).map_or_else(|| undo.to_string(), str::to_owned);
     json!({"metadata": {
         "ownerReferences": null,
         "labels": {INSTANCE: null},
         "annotations": {
-            RELEASED: annotation(object, RELEASED).map_or_else(|| undo.to_string(), str::to_owned),
-            SYNC: "Prune=false,Delete=false",
-            COMPARE: "IgnoreExtraneous",
+            RELEASED: undo, SYNC: "Prune=false,Delete=false", COMPARE: "IgnoreExtraneous",
         },
     }})
 }
 
-/// Points a broker's own Services at Barnabas's pod, or else at Strimzi's. No label names both.
-pub(super) async fn select_pod(
-    scope: &Scope,
-    found: &Found,
-    pod: &str,
-    is_own: bool,
-) -> Result<()> {
-    let [foreign, own] = POD_NAMES;
-    let patch = |service: &Value| {
-        let pool = &service["metadata"]["labels"][POOL_NAME];
-        let selector = if is_own {
-            json!({own: pod, foreign: null, POOL_NAME: null})
-        } else {
-            json!({own: null, foreign: pod, POOL_NAME: pool})
-        };
-        json!({"spec": {"selector": selector}})
-    };
-    let selects = |it: &&Value| POD_NAMES.iter().any(|label| it["spec"]["selector"][label] == pod);
-    for service in found.services.iter().filter(selects) {
-        scope.namespace.edit(SERVICE, name_of(service), patch).await?;
-    }
-    Ok(())
-}
-
 /// Undoes [`release`]. An owner that no longer exists would get the object deleted.
-pub(super) fn restore(found: &Found, object: &Value) -> Value {
-    let undo = annotation(object, RELEASED).and_then(|it| serde_json::from_str(it).ok());
+pub(super) fn restore(found: &Found, object: &Resource) -> Value {
+    let undo = annotation(&object.metadata, RELEASED).and_then(|it| serde_json::from_str(it).ok());
     let mut patch: Value = undo.unwrap_or_default();
-    let exists = |owner: &&Value| {
-        let mut all = found.pools.iter().chain([&found.kafka]).map(|it| &it["metadata"]);
-        all.any(|it| it["uid"] == owner["uid"] && it["deletionTimestamp"].is_null())
-    };
-    let owners: Vec<Value> =
-        items(&patch["metadata"]["ownerReferences"]).filter(exists).cloned().collect();
+    let mut owners: Vec<OwnerReference> =
+        parse(&patch["metadata"]["ownerReferences"]).unwrap_or_default();
+    owners.retain(|owner| {
+        let pools = found.pools.iter().map(|it| &it.metadata);
+        let mut all = pools.chain(found.kafka.iter().map(|it| &it.metadata));
+        all.any(|it| it.uid.as_ref() == Some(&owner.uid) && it.deletion_timestamp.is_none())
+    });
     if owners.is_empty() {
         patch["metadata"] = json!({});
     } else {
@@ -105,6 +75,17 @@ pub(super) fn restore(found: &Found, object: &Value) -> Value {
     }
     for name in [RELEASED, SAVED_POD] {
         patch["metadata"]["annotations"][name] = Value::Null;
+    }
+    patch
+}
+
+/// The operator manages Services and CA certificates with its labels, and finds PVCs by name.
+pub(super) fn take_over(cluster: &str, object: &Resource) -> Value {
+    let mut patch = json!({"metadata": {"annotations": {RELEASED: null, SAVED_POD: null}}});
+    if object.kind == SERVICE.name {
+        patch["metadata"]["labels"] = json!({MANAGED_BY.0: MANAGED_BY.1, CLUSTER: cluster});
+    } else if object.kind == SECRET.name && name_in(&object.metadata).ends_with("-cert") {
+        patch["metadata"]["labels"][FENCED] = json!(cluster);
     }
     patch
 }

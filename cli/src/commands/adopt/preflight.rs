@@ -1,8 +1,10 @@
 //! Runs `barnabas-broker preflight` on a volume while Kafka still uses it.
 
+use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
-use super::found::{Node, STATEFUL_SET, Scope, name_of};
+use super::found::Node;
+use super::objects::{STATEFUL_SET, Scope, name_of, parse};
 use super::wait::{self, Poll};
 use crate::error::{Error, Result};
 use crate::kubernetes::{POD, items};
@@ -21,26 +23,28 @@ pub(super) async fn run(scope: &Scope, node: &Node) -> Result<bool> {
     namespace.delete(POD, name).await?;
     wait::pod_gone(scope, name, "KafkaCluster").await?;
     namespace.create(POD, &pod).await?;
-    let ended = wait::until(async || {
-        let pod = namespace.get(POD, name).await?;
-        let status = &pod.data["status"];
-        let waiting = &status["containerStatuses"][0]["state"]["waiting"];
-        Ok(match (status["phase"].as_str(), waiting["reason"].as_str()) {
-            (Some("Succeeded" | "Failed"), _) => Poll::Done(pod),
-            (_, Some(reason)) if !STARTING.contains(&reason) => {
-                Poll::Stalled(format!("pod {name} cannot start: {reason}: {}", waiting["message"]))
+    let (ended, status) = wait::until(async || {
+        let object = namespace.get(POD, name).await?;
+        let status = parse::<Pod>(&json!(object))?.status.unwrap_or_default();
+        if matches!(status.phase.as_deref(), Some("Succeeded" | "Failed")) {
+            return Ok(Poll::Done((object, status)));
+        }
+        let container = status.container_statuses.into_iter().flatten().next();
+        let waiting = container.and_then(|it| it.state?.waiting).unwrap_or_default();
+        Ok(match waiting.reason.as_deref() {
+            Some(reason) if !STARTING.contains(&reason) => {
+                let message = json!(waiting.message);
+                Poll::Stalled(format!("pod {name} cannot start: {reason}: {message}"))
             }
             _ => Poll::Pending(format!("running the preflight check of {}", node.pod)),
         })
     })
     .await?;
-    let container = name_of_container(&pod);
-    let status = &ended.data["status"];
-    let report = namespace.log(&ended, container, false).await;
-    let report = report.unwrap_or_else(|error| format!("{error}; {}", status["message"]));
+    let report = namespace.log(&ended, name_of_container(&pod), false).await;
+    let report = report.unwrap_or_else(|error| format!("{error}; {}", json!(status.message)));
     namespace.delete(POD, name).await?;
     report.lines().filter(|it| !it.is_empty()).for_each(print_note);
-    let is_passed = status["phase"] == "Succeeded";
+    let is_passed = status.phase.as_deref() == Some("Succeeded");
     if is_passed || may_pass_later(&report) { Ok(is_passed) } else { Err(failed(node)) }
 }
 
@@ -59,7 +63,9 @@ fn name_of_container(pod: &Value) -> &str {
 
 /// The node's future pod, beside the `running` one. No Service selects it. The volume is read-only,
 /// so that the kubelet changes neither its owners nor its SELinux labels.
-pub(super) fn pod(set: &Value, running: &Value, node: &Node) -> Value {
+///
+/// Copies JSON, to keep the fields of a newer operator or Kubernetes.
+fn pod(set: &Value, running: &Value, node: &Node) -> Value {
     let template = &set["spec"]["template"];
     let (mut spec, mut container) =
         (template["spec"].clone(), template["spec"]["containers"][0].clone());

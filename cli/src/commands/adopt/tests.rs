@@ -1,46 +1,95 @@
+use barnabas_crds::condition::NODE_MAY_STOP;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::convert::{convert, convert_members};
-use super::found::{CONFIRMED, Found, PAUSE};
+use super::convert::{Converted, convert, convert_members};
+use super::found::{Found, Members, Objects};
+use super::objects::{CONFIRMED, Manifest, PAUSE, Resource, name_of, parse};
 use super::wait::{Poll, progress};
 use super::{checks, owners, preflight};
 use crate::input::documents;
 
 const RESOURCES: &str = include_str!("tests/cluster.yaml");
 
+/// The objects as the API server has them.
+struct Stored {
+    kafka: Value,
+    cluster: Value,
+    pools: Vec<Value>,
+    pod_sets: Vec<Value>,
+    topics: Vec<Value>,
+    users: Vec<Value>,
+    claims: Vec<Value>,
+    secrets: Vec<Value>,
+    config_maps: Vec<Value>,
+}
+
+impl Stored {
+    fn found(&self) -> Found {
+        let objects = Objects {
+            name: "shop".to_owned(),
+            kafka: self.kafka.clone(),
+            cluster: self.cluster.clone(),
+            pools: self.pools.clone(),
+            pod_sets: typed(&self.pod_sets),
+            claims: typed(&self.claims),
+            ..Objects::default()
+        };
+        Found::new(objects).unwrap()
+    }
+
+    fn members(&self) -> Members {
+        let secrets = self.secrets.iter().map(|it| (name_of(it).to_owned(), parse(it).unwrap()));
+        Members {
+            topics: self.topics.clone(),
+            users: self.users.clone(),
+            secrets: secrets.collect(),
+        }
+    }
+
+    fn convert(&self) -> Converted {
+        convert(&self.found(), &self.members())
+    }
+}
+
+fn typed<T: DeserializeOwned>(objects: &[Value]) -> Vec<T> {
+    objects.iter().map(|it| parse(it).unwrap()).collect()
+}
+
 /// A paused cluster with the controller 0 and the brokers 1 and 2, without its CAs.
-fn found() -> Found {
+fn stored() -> Stored {
     let all = documents::read(RESOURCES).unwrap();
     let of = |kind: &str| Vec::from_iter(all.iter().filter(|it| it["kind"] == kind).cloned());
-    Found {
-        name: "shop".to_owned(),
+    Stored {
         kafka: of("Kafka").remove(0),
+        cluster: Value::Null,
         pools: of("KafkaNodePool"),
         pod_sets: of("StrimziPodSet"),
         topics: of("KafkaTopic"),
         users: of("KafkaUser"),
         claims: of("PersistentVolumeClaim"),
+        secrets: Vec::new(),
         config_maps: of("ConfigMap"),
-        ..Found::default()
     }
 }
 
-/// The blockers after an `edit`, except for the missing CAs.
-fn blockers(edit: impl FnOnce(&mut Found)) -> String {
-    let mut found = found();
-    edit(&mut found);
-    let converted = convert(&found);
-    let mut all = checks::blockers(&found, &converted, jiff::Timestamp::UNIX_EPOCH);
+/// The blockers of `--confirm` after an `edit`, except for the missing CAs.
+fn blockers(edit: impl FnOnce(&mut Stored)) -> String {
+    let mut stored = stored();
+    edit(&mut stored);
+    let (found, members, converted) = (stored.found(), stored.members(), stored.convert());
+    let (maps, now) = (typed(&stored.config_maps), jiff::Timestamp::UNIX_EPOCH);
+    let mut all = checks::blockers(&found, &members, &maps, &converted.cluster, now);
     let count = all.len();
     all.retain(|it| !it.contains("needs the CA with its key"));
     assert_eq!(count - all.len(), 2);
-    [converted.blockers, all].concat().join("\n")
+    [converted.blockers, converted.unready, all].concat().join("\n")
 }
 
 #[test]
 fn conversion_keeps_nodes_and_access() {
     assert_eq!(blockers(|_| {}), "");
-    let converted = convert(&found());
+    let converted = stored().convert();
     let spec = &converted.cluster["spec"];
     assert_eq!(spec["authorization"], json!({"type": "simple", "superUsers": ["CN=admin"]}));
     let scram = json!({"type": "scram-sha-512"});
@@ -60,7 +109,7 @@ fn conversion_keeps_nodes_and_access() {
 
 #[test]
 fn replaces_brokers_first() {
-    assert_eq!(Vec::from_iter(found().nodes().iter().map(|it| it.id)), [2, 1, 0]);
+    assert_eq!(Vec::from_iter(stored().found().nodes.iter().map(|it| it.id)), [2, 1, 0]);
 }
 
 #[test]
@@ -84,7 +133,7 @@ fn unsupported_settings_are_blockers() {
 
 #[test]
 fn unsafe_states_are_blockers() {
-    type Edit = fn(&mut Found);
+    type Edit = fn(&mut Stored);
     let cases: [(Edit, &str); 11] = [
         (|it| it.kafka["spec"]["entityOperator"] = Value::Null, "a standalone one"),
         (|it| it.kafka["metadata"]["annotations"][PAUSE] = json!("false"), "is not paused"),
@@ -135,7 +184,7 @@ fn what_the_confirmation_would_change_is_a_blocker() {
 #[test]
 fn deleted_resources_do_not_block_the_way_forward() {
     let found = blockers(|it| {
-        it.cluster = Some(convert(it).cluster);
+        it.cluster = it.convert().cluster;
         (it.kafka, it.pools) = (Value::Null, Vec::new());
     });
     assert_eq!(found, "");
@@ -144,7 +193,7 @@ fn deleted_resources_do_not_block_the_way_forward() {
 #[test]
 fn authorization_edits_after_the_start_are_a_blocker() {
     let found = blockers(|it| {
-        it.cluster = Some(convert(it).cluster);
+        it.cluster = it.convert().cluster;
         it.kafka["spec"]["kafka"]["authorization"]["superUsers"] = Value::Null;
     });
     assert!(found.contains("its authorization has changed"), "{found}");
@@ -152,14 +201,34 @@ fn authorization_edits_after_the_start_are_a_blocker() {
 
 #[test]
 fn confirmation_takes_users_that_the_stopping_operator_failed() {
-    let mut found = found();
-    let annotations = json!({CONFIRMED: "true"});
-    let mut cluster = convert(&found).cluster;
-    cluster["metadata"]["annotations"] = annotations;
-    found.cluster = Some(cluster);
-    found.users[0]["status"]["conditions"] = json!([{"type": "NotReady", "status": "True"}]);
-    let converted = convert_members(&found);
-    assert_eq!((converted.users.len(), converted.blockers), (1, Vec::new()));
+    let mut stored = stored();
+    stored.cluster = stored.convert().cluster;
+    stored.cluster["metadata"]["annotations"] = json!({CONFIRMED: "true"});
+    stored.users[0]["status"]["conditions"] = json!([{"type": "NotReady", "status": "True"}]);
+    let converted = convert_members(&stored.found(), &stored.members());
+    assert_eq!(converted.users.len(), 1);
+    assert!(converted.blockers.is_empty() && converted.unready.is_empty());
+}
+
+#[test]
+fn state_of_topics_and_users_blocks_only_confirmation() {
+    let mut stored = stored();
+    stored.topics[0]["status"]["conditions"][0]["status"] = json!("False");
+    stored.users[0]["metadata"]["generation"] = json!(2);
+    let converted = stored.convert();
+    assert_eq!((converted.blockers.len(), converted.unready.len()), (0, 2));
+}
+
+#[test]
+fn tolerates_fields_and_values_of_newer_operator() {
+    let found = blockers(|it| {
+        it.cluster = it.convert().cluster;
+        it.cluster["spec"]["adoption"]["unknown"] = json!(true);
+        it.cluster["spec"]["networkPolicy"] = json!("Unknown");
+        it.cluster["spec"]["nodePools"][0]["roles"] = json!(["controller", "unknown"]);
+        it.cluster["status"] = json!({"nodes": [{"id": 0, "pod": "a", "state": "Unknown"}]});
+    });
+    assert_eq!(found, "");
 }
 
 #[test]
@@ -172,21 +241,27 @@ fn repeats_the_preflight_only_for_the_clusters_health() {
 
 #[test]
 fn restores_only_owners_that_exist() {
-    let mut found = found();
-    let owners = json!([{"kind": "Kafka", "uid": "1"}]);
-    let released = owners::release(&json!({"metadata": {"ownerReferences": owners}}));
+    let mut stored = stored();
+    let owners = json!([
+        {"apiVersion": "kafka.strimzi.io/v1", "kind": "Kafka", "name": "shop", "uid": "1"},
+    ]);
+    let owned: Resource = parse(&json!({"metadata": {"ownerReferences": owners}})).unwrap();
+    let annotations = owners::release(&owned)["metadata"]["annotations"].take();
+    let released: Resource = parse(&json!({"metadata": {"annotations": annotations}})).unwrap();
     assert!(owners::release(&released).is_null());
-    assert_eq!(owners::restore(&found, &released)["metadata"]["ownerReferences"], owners);
-    found.kafka["metadata"]["uid"] = json!("2");
-    assert!(owners::restore(&found, &released)["metadata"].get("ownerReferences").is_none());
+    assert_eq!(owners::restore(&stored.found(), &released)["metadata"]["ownerReferences"], owners);
+    stored.kafka["metadata"]["uid"] = json!("2");
+    let patch = owners::restore(&stored.found(), &released);
+    assert!(patch["metadata"].get("ownerReferences").is_none());
 }
 
 #[test]
 fn outdated_status_permits_no_stop() {
-    let condition = json!({"type": "Reconciling", "status": "True", "reason": "NodeMayStop"});
+    let condition = json!({"type": "Reconciling", "status": "True", "reason": NODE_MAY_STOP});
     for (generation, may_stop) in [(1, true), (2, false)] {
         let status = json!({"observedGeneration": 1, "conditions": [condition]});
         let cluster = json!({"metadata": {"generation": generation}, "status": status});
-        assert_eq!(matches!(progress(&cluster, Some("NodeMayStop")), Poll::Done(())), may_stop);
+        let cluster: Manifest = parse(&cluster).unwrap();
+        assert_eq!(matches!(progress(&cluster, Some(NODE_MAY_STOP)), Poll::Done(())), may_stop);
     }
 }

@@ -3,14 +3,15 @@
 
 use serde_json::Value;
 
-use super::found::{Found, name_of};
+use super::found::{Members, Objects};
+use super::objects::name_of;
 use crate::kubernetes::items;
 
 /// The labels that Barnabas's pods have under another name, or with another value.
 const TRANSLATED: [&str; 3] =
     ["app.kubernetes.io/", "strimzi.io/pool-name", "strimzi.io/controller-role"];
 
-pub(super) fn settings(found: &Found) -> Vec<String> {
+pub(super) fn settings(found: &Objects, members: &Members) -> Vec<String> {
     let spec = &found.kafka["spec"];
     let mut all = Vec::new();
     for listener in items(&spec["kafka"]["listeners"]) {
@@ -24,7 +25,9 @@ pub(super) fn settings(found: &Found) -> Vec<String> {
     ] {
         all.extend(spec.pointer(path).map(|_| format!("spec{}: {why}", path.replace('/', "."))));
     }
-    for (operator, managed) in [("topicOperator", &found.topics), ("userOperator", &found.users)] {
+    for (operator, managed) in
+        [("topicOperator", &members.topics), ("userOperator", &members.users)]
+    {
         if !managed.is_empty() && spec["entityOperator"][operator].is_null() {
             all.push(format!(
                 "has no entityOperator.{operator}, and --confirm cannot stop a standalone one: \

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use barnabas_crds::condition::{READY, RECONCILING, STALLED};
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::found::Scope;
+use super::objects::{Manifest, Resource, Scope, active, parse};
 use crate::error::{Error, Result};
-use crate::kubernetes::{KAFKA_CLUSTER, POD, condition, items};
+use crate::kubernetes::{KAFKA_CLUSTER, POD};
 use crate::text::print_note;
 
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -22,7 +23,13 @@ pub(super) enum Poll<T> {
     Stalled(String),
 }
 
-pub(super) async fn until<T>(look: impl AsyncFn() -> Result<Poll<T>>) -> Result<T> {
+impl Poll<()> {
+    pub(super) fn done_if(is_done: bool, pending: String) -> Self {
+        if is_done { Self::Done(()) } else { Self::Pending(pending) }
+    }
+}
+
+pub(super) async fn until<T>(mut look: impl AsyncFnMut() -> Result<Poll<T>>) -> Result<T> {
     let (mut shown, mut progressed_at) = (String::new(), Instant::now());
     loop {
         let message = match look().await? {
@@ -46,26 +53,27 @@ pub(super) async fn until<T>(look: impl AsyncFn() -> Result<Poll<T>>) -> Result<
 }
 
 /// Whether a resource has reconciled its spec and is `Reconciling` for `reason`, or else is idle.
-pub(super) fn progress(resource: &Value, reason: Option<&str>) -> Poll<()> {
-    if resource["status"]["observedGeneration"] != resource["metadata"]["generation"] {
+pub(super) fn progress(resource: &Manifest, reason: Option<&str>) -> Poll<()> {
+    if resource.status.observed_generation != resource.metadata.generation {
         return Poll::Pending("waiting for Barnabas's operator".to_owned());
     }
-    let active = |kind| condition(resource, kind).filter(|it| it["status"] == "True");
-    let message = |it: &Value| it["message"].as_str().unwrap_or_default().to_owned();
-    match (active("Stalled"), active("Reconciling")) {
-        (Some(stalled), _) => Poll::Stalled(message(stalled)),
-        (_, Some(work)) if work["reason"].as_str() == reason => Poll::Done(()),
-        (_, Some(work)) => Poll::Pending(message(work)),
-        _ if reason.is_none() && active("Ready").is_some() => Poll::Done(()),
-        _ => Poll::Pending(condition(resource, "Ready").map_or_default(message)),
+    let conditions = &resource.status.conditions;
+    match (active(conditions, STALLED), active(conditions, RECONCILING)) {
+        (Some(stalled), _) => Poll::Stalled(stalled.message.clone()),
+        (_, Some(work)) => Poll::done_if(work.reason.as_deref() == reason, work.message.clone()),
+        (None, None) => {
+            let is_idle = reason.is_none() && active(conditions, READY).is_some();
+            let ready = conditions.iter().find(|it| it.r#type == READY);
+            Poll::done_if(is_idle, ready.map_or_default(|it| it.message.clone()))
+        }
     }
 }
 
 /// Waits for the [`progress`] of the KafkaCluster.
 pub(super) async fn cluster(scope: &Scope, reason: Option<&str>) -> Result<()> {
     until(async || {
-        let cluster = serde_json::json!(scope.namespace.get(KAFKA_CLUSTER, &scope.name).await?);
-        Ok(match progress(&cluster, reason) {
+        let cluster = Box::pin(scope.namespace.get(KAFKA_CLUSTER, &scope.name)).await?;
+        Ok(match progress(&parse::<Manifest>(&json!(cluster))?, reason) {
             Poll::Stalled(cause) if reason.is_some() => Poll::Stalled(format!(
                 "KafkaCluster {}: {cause}. Correct this and repeat the command, or run --back",
                 scope.name
@@ -79,10 +87,10 @@ pub(super) async fn cluster(scope: &Scope, reason: Option<&str>) -> Result<()> {
 /// Waits until no pod of this name belongs to an `owner` of this kind.
 pub(super) async fn pod_gone(scope: &Scope, pod: &str, owner: &str) -> Result<()> {
     until(async || {
-        let found = scope.namespace.find(POD, pod).await?.unwrap_or_default();
-        let runs = items(&found["metadata"]["ownerReferences"]).any(|it| it["kind"] == owner);
+        let found = scope.find::<Resource>(POD, pod).await?;
+        let owners = found.and_then(|it| it.metadata.owner_references).unwrap_or_default();
         let message = format!("waiting for the {owner} controller to stop {pod}");
-        Ok(if runs { Poll::Pending(message) } else { Poll::Done(()) })
+        Ok(Poll::done_if(owners.iter().all(|it| it.kind != owner), message))
     })
     .await
 }
