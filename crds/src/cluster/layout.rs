@@ -24,13 +24,53 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Whether the cluster may have Strimzi's volumes, CAs and user Secrets.
+    /// Whether this is Strimzi's layout. Prefer a method that names the property.
     pub fn is_strimzi(self) -> bool {
         self == Self::Strimzi
     }
 
     fn pick<T>(self, barnabas: T, strimzi: T) -> T {
         if self.is_strimzi() { strimzi } else { barnabas }
+    }
+
+    /// Whether the voters may come from the config instead of the metadata log, as in Strimzi.
+    pub fn may_have_static_quorum(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether the PVCs may have been created by Strimzi, with its labels and owners.
+    pub fn inherits_volumes(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether user Secrets keep the credentials and keys that they had under Strimzi.
+    pub fn inherits_user_secrets(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether the CA Secret outlives the KafkaCluster even if no PVC does.
+    pub fn always_retains_cas(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether a StatefulSet may start above its pool's first ID, to leave nodes to Strimzi.
+    pub fn may_start_above_first_id(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether nodes need certificates whatever the listeners are, because Strimzi's use mTLS.
+    pub fn requires_node_tls(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether certificates name a load balancer even if its listener has another host name.
+    pub fn certifies_load_balancers(self) -> bool {
+        self.is_strimzi()
+    }
+
+    /// Whether a certificate with the subject `CN=app` has that principal, instead of `app`.
+    pub fn keeps_subject_principals(self) -> bool {
+        self.is_strimzi()
     }
 
     /// The Service that gives each pod its DNS name.

@@ -309,7 +309,9 @@ impl Spec {
     /// for Strimzi's nodes.
     #[must_use]
     pub(crate) fn needs_tls(&self) -> bool {
-        self.listeners.iter().any(Listener::has_tls) || self.has_users() || self.layout.is_strimzi()
+        self.listeners.iter().any(Listener::has_tls)
+            || self.has_users()
+            || self.layout.requires_node_tls()
     }
 
     /// Whether the operator of 0.4.0 would format the volumes or open a listener.

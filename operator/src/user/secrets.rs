@@ -320,7 +320,11 @@ async fn prepare(
     {
         return Ok(Err(step));
     }
-    let clients = cluster_info.cluster.layout().is_strimzi().then_some(&cluster_info.trust.clients);
+    let clients = cluster_info
+        .cluster
+        .layout()
+        .inherits_user_secrets()
+        .then_some(&cluster_info.trust.clients);
     let inherited = found.as_mut().filter(|_| clients.is_some());
     let is_inherited = inherited.is_some_and(|it| strimzi::inherit(it, &rand::random()));
     let now = Timestamp::now().as_second();

@@ -19,7 +19,7 @@ const STORE_PASSWORD: &str = "user.password";
 /// Stalls a user such as `CN=app` in a cluster that would know its certificate as `app`.
 pub(super) fn check_name(user: &KafkaUser, layout: Layout) -> Option<UserStep> {
     let name = user.user_name();
-    let bare = common_name(&name).filter(|_| !layout.is_strimzi())?;
+    let bare = common_name(&name).filter(|_| !layout.keeps_subject_principals())?;
     let message = format!(
         "a subject with only a CN maps to the bare common name: replace this KafkaUser by one with \
          userName: {bare}"

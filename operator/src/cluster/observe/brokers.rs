@@ -159,7 +159,8 @@ async fn query(
         levels.map_or_default(|all| all.map(Some));
     let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.supports_tls().await?;
-    let has_static_quorum = spec.layout.is_strimzi() && !admin.has_dynamic_quorum().await?;
+    let has_static_quorum =
+        spec.layout.may_have_static_quorum() && !admin.has_dynamic_quorum().await?;
     Ok(KafkaState {
         has_static_quorum,
         brokers,

@@ -306,8 +306,7 @@ pub(crate) fn hosts(spec: &Spec, observed: &Observed) -> BTreeSet<String> {
     }
     let mut all: BTreeSet<String> = endpoints::all(&running).filter_map(name).collect();
     all.extend(earlier_hosts(&running, observed));
-    // Strimzi's certificates name a load balancer even if it has another host name.
-    for endpoint in endpoints::all(&running).filter(|_| spec.layout.is_strimzi()) {
+    for endpoint in endpoints::all(&running).filter(|_| spec.layout.certifies_load_balancers()) {
         let found = service(spec, endpoint, observed);
         all.extend(found.iter().flat_map(load_balancer_hosts).map(str::to_owned));
     }

@@ -30,7 +30,7 @@ pub(crate) fn is_enabled(target: &Target, observed: &Observed) -> bool {
         None => !sets.is_empty() && pool.replicas > 0,
     };
     target.scaling.auto_join
-        && !target.layout.is_strimzi()
+        && !target.layout.may_have_static_quorum()
         && !templates.chain(pods).any(is_disabled)
         && !target.pools.iter().any(|pool| pool.controller && is_scaled(pool))
 }

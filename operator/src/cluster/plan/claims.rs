@@ -51,7 +51,8 @@ fn metadata_patch(
     let set = observed.stateful_sets.get(&pool.full_name);
     let mut owners = claim.owner_references().to_vec();
     // Strimzi restores its reference if it is unpaused before its resources are deleted.
-    owners.retain(|it| !(spec.layout.is_strimzi() && it.api_version.contains(".strimzi.io/")));
+    owners
+        .retain(|it| !(spec.layout.inherits_volumes() && it.api_version.contains(".strimzi.io/")));
     // The StatefulSet controller would restore its reference.
     if !set.is_some_and(deletes_claims) {
         owners.retain(|owner| !observed.sets.contains_key(&owner.uid));

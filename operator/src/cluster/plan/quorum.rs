@@ -24,7 +24,7 @@ pub(crate) fn formed_before(observed: &Observed) -> bool {
 /// Returns the voters that the nodes need in their configs. Existing volumes of Strimzi's layout
 /// have a static quorum, until [`marks`] has found it dynamic.
 pub(super) fn static_voters(target: &Target, observed: &Observed) -> Option<String> {
-    if !target.layout.is_strimzi() || formed_before(observed) {
+    if !target.layout.may_have_static_quorum() || formed_before(observed) {
         return None;
     }
     // The list must not follow the spec: all nodes need the same one.

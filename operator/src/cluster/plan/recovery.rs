@@ -50,7 +50,7 @@ pub(crate) fn check_layout(spec: &Spec, observed: &Observed) -> Option<Conflict>
         };
         spec.pools.iter().any(has_other_name)
             || STRIMZI_LABELS.iter().all(|it| claim.labels().contains_key(*it))
-                && (!spec.layout.is_strimzi() || is_unknown)
+                && (!spec.layout.inherits_volumes() || is_unknown)
     };
     let set = spec.pools.iter().find(is_renamed).map(|it| format!("StatefulSet {}", it.full_name));
     let claim = || observed.claims.iter().find(is_misread).map(|(name, _)| format!("PVC {name}"));

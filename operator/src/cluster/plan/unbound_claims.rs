@@ -120,8 +120,7 @@ pub(crate) fn abandoned(
 
 /// Whether the pool's first node ID is unchanged.
 fn has_same_first_id(target: &Target, pool: &Pool, observed: &Observed) -> bool {
-    // The StatefulSet may still start above the nodes that Strimzi ran.
-    if target.layout.is_strimzi()
+    if target.layout.may_start_above_first_id()
         && let Some(recorded) = observed.recorded_pool(&pool.full_name)
     {
         return recorded.first_node_id == pool.first_node_id;

@@ -29,7 +29,7 @@ pub(super) fn build(target: &Target, pool: &Pool) -> ConfigMap {
     if pool.controller {
         data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(target));
     }
-    if target.layout.is_strimzi() {
+    if target.layout.may_have_static_quorum() {
         data.insert(STATIC_VOTERS.to_owned(), target.static_voters.clone().unwrap_or_default());
     }
     if let Some(version) = &target.initial_metadata_version {

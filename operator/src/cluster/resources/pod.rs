@@ -265,7 +265,7 @@ fn arguments(target: &Target, pool: &Pool) -> Vec<String> {
         arguments.push(format!("--override=log.dirs={DATA_MOUNT}/{dir}"));
         arguments.push("--exclusive-volume".to_owned());
     }
-    if target.layout.is_strimzi() {
+    if target.layout.may_have_static_quorum() {
         arguments.push(format!("--override=controller.quorum.voters=$({STATIC_VOTERS})"));
     }
     for (name, value) in &pool.config {
@@ -306,7 +306,7 @@ fn environment(target: &Target, pool: &Pool) -> Vec<EnvVar> {
     variables
         .extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS, None)));
     let static_voters = || from_map(STATIC_VOTERS, config_map::STATIC_VOTERS, None);
-    variables.extend(target.layout.is_strimzi().then(static_voters));
+    variables.extend(target.layout.may_have_static_quorum().then(static_voters));
     // Not an argument, which earlier images would reject.
     variables.extend(target.initial_metadata_version.clone().map(|version| EnvVar {
         name: "BARNABAS_RELEASE_VERSION".to_owned(),

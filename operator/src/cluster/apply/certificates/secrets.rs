@@ -79,7 +79,7 @@ pub(super) async fn ca_metadata(
     found: Option<&Secret>,
 ) -> kube::Result<ObjectMeta> {
     let name = spec.ca_secret();
-    let mut is_owned = spec.deletes_claims() && !spec.layout.is_strimzi();
+    let mut is_owned = spec.deletes_claims() && !spec.layout.always_retains_cas();
     let has_owner = |it: &Secret| it.owner_references().iter().any(|it| it.uid == spec.owner.uid);
     if let Some(found) = found.filter(|it| has_owner(it) != is_owned) {
         let patch = json!({"metadata": {
