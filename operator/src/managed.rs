@@ -80,7 +80,7 @@ impl ManagedResource for KafkaClusterLink {
         &self.spec.cluster_ref
     }
 
-    /// No grant lets another namespace link a cluster, whatever the installed CRD admits.
+    /// No grant lets another namespace link a cluster, whatever the installed CRD allows.
     fn cluster_namespace(&self) -> &str {
         self.metadata.namespace.as_deref().unwrap_or_default()
     }
@@ -133,7 +133,7 @@ impl<K: ManagedResource> WorkerContext<K> {
     }
 
     /// A cluster's resources in other namespaces. The versions in `batch` override the cache, so
-    /// that admission checks the same specs that the reconciliation applies.
+    /// that the tenancy check sees the same specs that the reconciliation applies.
     pub(crate) fn cross_namespace<'a>(
         &self,
         key: &ClusterKey,

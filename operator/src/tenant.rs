@@ -1,9 +1,9 @@
 //! Multi-tenancy: KafkaTenants grant other namespaces access to a cluster.
 //!
-//! The topic and user workers get each namespace's grant from [`Tenants`], and [`admit`] checks
-//! resources against it. Usage is reported in the KafkaTenant's status.
+//! The topic and user workers get each namespace's grant from [`Tenants`], and [`check_tenancy`]
+//! checks resources against it. Usage is reported in the KafkaTenant's status.
 
-mod admission;
+mod check;
 mod controller;
 pub(crate) mod definition;
 mod diagnostics;
@@ -18,7 +18,7 @@ mod reserved;
 mod status;
 mod warning;
 
-pub(crate) use admission::{Admissions, GrantRequest, admit};
+pub(crate) use check::{GrantRequest, TenancyDecisions, check_tenancy};
 pub(crate) use controller::run;
 pub(crate) use enforcement::{Enforcement, expects_enforcement};
 #[cfg(test)]

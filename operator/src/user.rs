@@ -3,7 +3,6 @@
 //! One worker per Kafka cluster manages all of its users, with one request of each type per batch.
 //! A user without a KafkaUser is never modified, except by a restore (see `restored`).
 
-mod adoption;
 mod apply;
 mod broker_tenants;
 mod client_config;
@@ -27,6 +26,7 @@ mod secrets;
 mod status;
 mod step;
 mod strimzi;
+mod takeover;
 mod tenancy;
 mod validate;
 

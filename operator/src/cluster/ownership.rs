@@ -27,8 +27,8 @@ pub(super) fn check_owner(spec: &Spec, title: &str, live: &Value) -> Result<Obje
 }
 
 /// Whether an object belongs to the KafkaCluster `name` with this `uid`. An object with the
-/// operator's labels and no controller was restored from a backup or orphaned. It is adopted, along
-/// with its brokers and PVCs.
+/// operator's labels and no controller was restored from a backup or orphaned. It is taken over,
+/// along with its brokers and PVCs.
 #[must_use]
 pub(super) fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
     [labels::CLUSTER, labels::FENCED]
@@ -64,14 +64,14 @@ mod tests {
     }
 
     #[test]
-    fn adopts_orphaned_objects() {
+    fn takes_over_orphaned_objects() {
         assert!(is_of_events(&json!([]), "barnabas-operator", "events"));
         assert!(is_of_events(&owner("two", false), "barnabas-operator", "events"));
         assert!(is_of_events(&owner("one", true), "somebody", ""));
     }
 
     #[test]
-    fn does_not_adopt_foreign_objects() {
+    fn does_not_take_over_foreign_objects() {
         assert!(!is_of_events(&owner("two", true), "barnabas-operator", "events"));
         assert!(!is_of_events(&json!([]), "Helm", "events"));
         assert!(!is_of_events(&json!([]), "barnabas-operator", "orders"));

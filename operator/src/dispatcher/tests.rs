@@ -147,11 +147,11 @@ fn ignores_own_writes() {
         Revision::from_resource(&topic)
     };
     let new = seen(1, false, &[]);
-    let adopted = seen(1, false, &["kafka.barnabas.dev/topic"]);
+    let taken_over = seen(1, false, &["kafka.barnabas.dev/topic"]);
     assert!(new.has_changed_since(None));
-    assert!(!adopted.has_changed_since(Some(new)));
-    assert!(!adopted.has_changed_since(Some(adopted)));
-    assert!(new.has_changed_since(Some(adopted)), "the finalizer was removed");
+    assert!(!taken_over.has_changed_since(Some(new)));
+    assert!(!taken_over.has_changed_since(Some(taken_over)));
+    assert!(new.has_changed_since(Some(taken_over)), "the finalizer was removed");
     assert!(seen(2, false, &["a"]).has_changed_since(Some(new)), "the spec changed too");
     assert!(seen(1, true, &["a"]).has_changed_since(Some(new)));
 }

@@ -16,7 +16,7 @@ pub(crate) struct Owner<'a> {
 
 impl Owner<'_> {
     /// Whether `object` references this owner, or is an orphan with its labels. Orphans result
-    /// from a restore or a non-cascading delete, and are adopted.
+    /// from a restore or a non-cascading delete, and are taken over.
     #[must_use]
     pub(crate) fn owns(self, object: &ObjectMeta) -> bool {
         let owners = object.owner_references.as_deref().unwrap_or_default();

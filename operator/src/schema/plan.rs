@@ -10,7 +10,7 @@ use super::FINALIZER;
 use crate::condition::Health;
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
-use crate::tenant::Admissions;
+use crate::tenant::TenancyDecisions;
 use crate::view::ClusterView;
 
 /// The next step of a resource.
@@ -32,7 +32,7 @@ pub(super) enum SchemaStep {
 /// The state that all steps of one reconciliation are planned from.
 pub(super) struct SchemaPlanner<'a> {
     cluster: Option<&'a ClusterView>,
-    pub admissions: &'a Admissions,
+    pub decisions: &'a TenancyDecisions,
     owners: BTreeMap<&'a str, &'a KafkaSchema>,
 }
 
@@ -41,24 +41,24 @@ impl<'a> SchemaPlanner<'a> {
     /// that renaming a resource keeps the subject.
     pub(super) fn new(
         cluster: Option<&'a ClusterView>,
-        admissions: &'a Admissions,
+        decisions: &'a TenancyDecisions,
         all: &'a [Arc<KafkaSchema>],
     ) -> Self {
         let mut ranked: Vec<&KafkaSchema> = all.iter().map(AsRef::as_ref).collect();
-        ranked.retain(|it| !admissions.foreign.contains(&uid(it)));
+        ranked.retain(|it| !decisions.foreign.contains(&uid(it)));
         ranked.sort_by_cached_key(|it| (is_leaving(it), it.creation_timestamp(), it.full_name()));
         let mut owners = BTreeMap::new();
         for schema in ranked {
             owners.entry(schema.subject()).or_insert(schema);
         }
         let cluster = cluster.filter(|it| !it.is_deleted());
-        Self { cluster, admissions, owners }
+        Self { cluster, decisions, owners }
     }
 
     pub(super) fn step(&self, schema: &KafkaSchema, status: &KafkaSchemaStatus) -> SchemaStep {
         let uid = uid(schema);
-        let excluded = self.admissions.foreign(&uid).or_else(|| self.conflict(schema));
-        let unknown = self.admissions.unknown(&uid);
+        let excluded = self.decisions.foreign(&uid).or_else(|| self.conflict(schema));
+        let unknown = self.decisions.unknown(&uid);
         if is_leaving(schema) {
             // A tenant can add the finalizer, but cannot write the status.
             let deletes = schema.spec.deletion_policy == DeletionPolicy::Delete
@@ -75,7 +75,7 @@ impl<'a> SchemaPlanner<'a> {
         if let Some(health) = unknown {
             return if status.id.is_some() { SchemaStep::Skip } else { SchemaStep::Report(health) };
         }
-        match (excluded, self.admissions.rejected.get(&uid)) {
+        match (excluded, self.decisions.rejected.get(&uid)) {
             (Some(health), _) => SchemaStep::Disown(health),
             (None, Some(violation)) => SchemaStep::Report(violation.health()),
             (None, None) => {

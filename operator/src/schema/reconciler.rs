@@ -23,7 +23,7 @@ use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 use crate::reason::Reason;
-use crate::tenant::{Admissions, Amounts, ClaimState, admit};
+use crate::tenant::{Amounts, ClaimState, TenancyDecisions, check_tenancy};
 use crate::worker::{Reconciler, ResyncPolicy};
 
 /// How often a settled resource is compared with its ConfigMap and the registry.
@@ -81,7 +81,7 @@ impl Reconciler for SchemaReconciler {
         let all = self.context.members_of(&self.key);
         let tenants = self.context.cross_namespace(&self.key, batch.iter().copied());
         let grants = self.context.grants(&self.key, &tenants).await;
-        let admissions = admit(
+        let decisions = check_tenancy(
             &tenants,
             &self.key,
             grants,
@@ -92,7 +92,7 @@ impl Reconciler for SchemaReconciler {
         let deletes = batch.iter().any(|schema| is_leaving(schema));
         let is_gone = deletes && self.context.preserves_data(&self.key).await?;
         let cluster = self.context.cluster(&self.key).filter(|_| !is_gone);
-        let planner = SchemaPlanner::new(cluster.as_ref(), &admissions, &all);
+        let planner = SchemaPlanner::new(cluster.as_ref(), &decisions, &all);
         self.outage = None;
         for schema in batch {
             match self.converge(schema, &planner).await {
@@ -153,7 +153,7 @@ impl SchemaReconciler {
             Err(SchemaFailure::Outage(cause))
         } else {
             self.due.insert(uid.clone(), Instant::now());
-            self.execute(step, schema, planner.admissions, &mut status).await
+            self.execute(step, schema, planner.decisions, &mut status).await
         };
         let health = match result {
             Ok(health) => {
@@ -184,7 +184,7 @@ impl SchemaReconciler {
         &self,
         step: SchemaStep,
         schema: &KafkaSchema,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         status: &mut KafkaSchemaStatus,
     ) -> Result<Option<Health>, SchemaFailure> {
         match step {
@@ -195,7 +195,7 @@ impl SchemaReconciler {
                 *status = KafkaSchemaStatus { conditions, ..KafkaSchemaStatus::default() };
                 return Ok(Some(health));
             }
-            SchemaStep::Register => return self.register(schema, admissions, status).await,
+            SchemaStep::Register => return self.register(schema, decisions, status).await,
             SchemaStep::Delete => {
                 apply::delete(&self.registry, schema, status).await?;
                 self.publish(schema, "Deleting", "soft-deleted the subject").await;
@@ -209,7 +209,7 @@ impl SchemaReconciler {
     async fn register(
         &self,
         schema: &KafkaSchema,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         status: &mut KafkaSchemaStatus,
     ) -> Result<Option<Health>, SchemaFailure> {
         let (registry, spec, subject) = (&self.registry, &schema.spec, schema.subject());
@@ -220,7 +220,7 @@ impl SchemaReconciler {
             let note = "the compatibility level was changed in the registry; reverted to the spec";
             self.report_drift(schema, note).await;
         }
-        let grant = schema.namespace().and_then(|it| admissions.grants.get(&it)?.as_ref());
+        let grant = schema.namespace().and_then(|it| decisions.grants.get(&it)?.as_ref());
         let text = source::text(&self.context.client, schema).await?;
         let references = references::resolve(registry, schema, grant).await?;
         let content = SchemaContent::new(spec.type_.name(), text, references);

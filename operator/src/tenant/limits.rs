@@ -138,14 +138,14 @@ impl Amounts {
 }
 
 impl ClaimState {
-    /// `is_adopted` is whether the resource manages something in Kafka, and `is_current` whether
+    /// `is_taken_over` is whether the resource manages something in Kafka, and `is_current` whether
     /// its status is for the current generation.
     #[must_use]
-    pub(crate) fn new(is_adopted: bool, is_current: bool, conditions: &[Condition]) -> Self {
+    pub(crate) fn new(is_taken_over: bool, is_current: bool, conditions: &[Condition]) -> Self {
         let is_rejection = |it: &Condition| it.type_ == STALLED || it.reason == Reason::NotGranted;
-        match (is_adopted, is_current) {
+        match (is_taken_over, is_current) {
             (false, _) => Self::New,
-            // A rejected spec was not applied. Any other status implies admission.
+            // A rejected spec was not applied. Any other status implies permission.
             (true, true) if !conditions.iter().any(is_rejection) => Self::Applied,
             (true, _) => Self::Changing,
         }
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn waiting_for_grant_implies_no_admission() {
+    fn waiting_for_grant_implies_no_permission() {
         let waiting = crate::condition::Health::reconciling(Reason::NotGranted, "");
         let conditions = waiting.conditions(&[], None, jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(ClaimState::new(true, true, &conditions), ClaimState::Changing);

@@ -17,7 +17,7 @@ use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::admission::Admissions;
+use super::check::TenancyDecisions;
 use super::enforcement::Enforcement;
 use super::grant::{Grant, Grants, applies_to};
 use super::limits::{Amounts, UsageByTenant};
@@ -144,7 +144,7 @@ impl Tenants {
         self.topics.get_or_init(|| topics.clone());
     }
 
-    /// The topics of a cluster that a KafkaTopic of any namespace has adopted.
+    /// The topics of a cluster that a KafkaTopic of any namespace has taken over.
     pub(crate) fn managed_topics(&self, key: &ClusterKey) -> BTreeSet<String> {
         let Some(store) = self.topics.get() else { return BTreeSet::new() };
         let topics = store.state_filter(|topic| {
@@ -294,7 +294,7 @@ impl Tenants {
         Some(lock(&self.enforced).get(key)?.get(tenant).cloned().unwrap_or_default())
     }
 
-    /// Adds admission decisions for `users` in the cluster's namespace whose names are reserved for
+    /// Adds decisions for `users` in the cluster's namespace whose names are reserved for
     /// a tenant. `tenant_users` holds the cluster's KafkaUsers in other namespaces.
     pub(crate) async fn reserve_names(
         &self,
@@ -302,7 +302,7 @@ impl Tenants {
         key: &ClusterKey,
         users: &[Arc<KafkaUser>],
         tenant_users: &[Arc<KafkaUser>],
-        admissions: &mut Admissions,
+        decisions: &mut TenancyDecisions,
     ) {
         let mut candidates = Vec::new();
         for user in users {
@@ -318,7 +318,7 @@ impl Tenants {
         for (user, namespace) in candidates {
             let is_open = can_certify.get(&namespace).copied();
             let is_certified = certified.contains(&*user.user_name());
-            reserved::check(user, &namespace, is_open, is_certified, admissions);
+            reserved::check(user, &namespace, is_open, is_certified, decisions);
         }
     }
 

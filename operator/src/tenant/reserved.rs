@@ -11,7 +11,7 @@ use barnabas_crds::KafkaUser;
 use barnabas_crds::condition::STALLED;
 use kube::ResourceExt;
 
-use super::admission::Admissions;
+use super::check::TenancyDecisions;
 use super::grant::Violation;
 use super::namespace_cache::is_namespace_name;
 use super::warning::Warning;
@@ -55,7 +55,7 @@ pub(super) fn check(
     namespace: &str,
     is_open: Option<bool>,
     is_certified: bool,
-    admissions: &mut Admissions,
+    decisions: &mut TenancyDecisions,
 ) {
     let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
     let message = format!(
@@ -66,13 +66,13 @@ pub(super) fn check(
     );
     if is_stalled(user) || is_certified || (is_new && is_open == Some(true)) {
         if is_new {
-            admissions.foreign.insert(uid.clone());
+            decisions.foreign.insert(uid.clone());
         }
-        admissions.rejected.insert(uid, Violation { rule: Reason::NameReserved, message });
+        decisions.rejected.insert(uid, Violation { rule: Reason::NameReserved, message });
     } else if is_open == Some(true) {
-        admissions.warnings.insert(uid, Warning { reason: Reason::NameReserved, message });
+        decisions.warnings.insert(uid, Warning { reason: Reason::NameReserved, message });
     } else if is_new && is_open.is_none() {
-        admissions.unknown.insert(uid);
+        decisions.unknown.insert(uid);
     }
 }
 
@@ -135,19 +135,19 @@ mod tests {
             (&working, (Some(true), true), [true, false, false, false]),
             (&working, (None, false), [false; 4]),
         ] {
-            let mut admissions = Admissions::default();
+            let mut decisions = TenancyDecisions::default();
             check(
                 &user("kafka", "api.partner.com", status),
                 "api",
                 is_open,
                 is_certified,
-                &mut admissions,
+                &mut decisions,
             );
             let found = [
-                admissions.rejected.contains_key("1"),
-                admissions.foreign.contains("1"),
-                admissions.warnings.contains_key("1"),
-                admissions.unknown.contains("1"),
+                decisions.rejected.contains_key("1"),
+                decisions.foreign.contains("1"),
+                decisions.warnings.contains_key("1"),
+                decisions.unknown.contains("1"),
             ];
             assert_eq!(found, expected, "{status} {is_open:?} {is_certified}");
         }

@@ -23,7 +23,7 @@ pub(super) fn kept(
     let is_read_only = linked.is_some_and(|it| it.access != TopicAccess::Released);
     let is_copied = |name: &String| match linked {
         Some(linked) => linked.configs.contains_key(name),
-        None => topic.has_adopted(state) && topic.copied_configs.contains(name),
+        None => topic.has_taken_over(state) && topic.copied_configs.contains(name),
     };
     let omitted = configs.keys().filter(|name| !topic.configs.contains_key(*name));
     let kept = omitted.filter(|it| is_copied(it) && (is_read_only || !is_annotated(topic, it)));

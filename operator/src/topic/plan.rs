@@ -48,11 +48,11 @@ fn update(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> Topic
     }
 }
 
-/// Plans the step for a deleted resource. The topic is deleted if it was adopted, or if it matches
-/// the spec exactly, as when the operator created it and exited before writing the status. Any
-/// other topic is retained.
+/// Plans the step for a deleted resource. The topic is deleted if it was taken over, or if it
+/// matches the spec exactly, as when the operator created it and exited before writing the status.
+/// Any other topic is retained.
 fn delete(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> TopicStep {
-    if topic.has_adopted(state) {
+    if topic.has_taken_over(state) {
         return TopicStep::Delete(state.id);
     }
     if !topic.has_finalizer() {
@@ -280,10 +280,10 @@ fn change(
     }
 }
 
-/// Blocks adoption of a topic with configs that are missing from the spec. Reverting them as drift
-/// could delete records.
+/// Blocks the takeover of a topic with configs that are missing from the spec. Reverting them as
+/// drift could delete records.
 fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<TopicStep> {
-    if topic.has_adopted(state) {
+    if topic.has_taken_over(state) {
         return None;
     }
     let mut not_in_spec: Vec<String> = extra_configs(&topic.configs, configs)

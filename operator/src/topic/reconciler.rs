@@ -33,7 +33,7 @@ use crate::metrics::Metrics;
 use crate::placement::requirements::Requirements;
 use crate::reason::Reason;
 use crate::tenant::{
-    Admissions, Amounts, ClaimState, Grant, Grants, UsageByTenant, UsageKind, admit,
+    Amounts, ClaimState, Grant, Grants, TenancyDecisions, UsageByTenant, UsageKind, check_tenancy,
 };
 use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
@@ -106,8 +106,8 @@ impl Reconciler for TopicReconciler {
             && trust.is_ok()
             && self.context.connections.requirements().is_listed(&self.key)
             && !self.context.tenants.is_starting();
-        let admissions = self.admissions(&topics, full).await;
-        self.confine(&mut topics, &admissions.grants, full).await;
+        let decisions = self.decisions(&topics, full).await;
+        self.confine(&mut topics, &decisions.grants, full).await;
         let topics = topics.as_slice();
         if topics.is_empty() {
             self.publish(Requirements::new(), is_complete);
@@ -124,16 +124,16 @@ impl Reconciler for TopicReconciler {
                     self.key.cluster, self.key.namespace
                 ),
             );
-            self.report_without_kafka(topics, &health, &admissions, true).await?;
+            self.report_without_kafka(topics, &health, &decisions, true).await?;
             return Ok(Vec::new());
         }
         if !self.context.cluster_serves(&self.key) {
-            self.report_without_kafka(topics, &self.waiting(), &admissions, false).await?;
+            self.report_without_kafka(topics, &self.waiting(), &decisions, false).await?;
             return Ok(Vec::new());
         }
         // Wait for the TLS config: nodes with TLS close plaintext connections.
         trust?;
-        let converged = self.converge(topics, &admissions, is_complete).await;
+        let converged = self.converge(topics, &decisions, is_complete).await;
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut outcomes) => {
@@ -153,7 +153,7 @@ impl Reconciler for TopicReconciler {
                 tracing::debug!(cluster, %error, "Kafka request failed");
                 // Switch brokers, in case this one accepts connections but never responds.
                 self.admin.switch_broker().await;
-                self.report_unreachable(topics, &admissions).await?;
+                self.report_unreachable(topics, &decisions).await?;
                 Err(error.into())
             }
             Err(error) => Err(error),
@@ -170,7 +170,7 @@ impl TopicReconciler {
     fn topic(&self, resource: &Arc<KafkaTopic>) -> Topic {
         let mut topic = validate(resource);
         if let Some(written) = resource.uid().and_then(|uid| self.written.get(&uid)) {
-            topic.adopted.clone_from(&written.topic_id);
+            topic.taken_over_id.clone_from(&written.topic_id);
             topic.copied_configs.clone_from(&written.copied_configs);
         }
         topic
@@ -181,13 +181,13 @@ impl TopicReconciler {
     }
 
     /// Checks cross-namespace topics against their grants.
-    async fn admissions(&mut self, topics: &[Topic], full: bool) -> Admissions {
+    async fn decisions(&mut self, topics: &[Topic], full: bool) -> TenancyDecisions {
         let taken = topics.iter().map(|topic| &topic.resource);
         let tenant_resources = self.context.cross_namespace(&self.key, taken);
         if tenant_resources.is_empty() {
             self.tenant_topics = None;
             self.context.tenants.record_usage(&self.key, UsageKind::Topics, UsageByTenant::new());
-            return Admissions::default();
+            return TenancyDecisions::default();
         }
         let mut grants = self.context.grants(&self.key, &tenant_resources).await;
         self.load_tenant_topics(&grants, full).await;
@@ -219,14 +219,14 @@ impl TopicReconciler {
                 state => state,
             }
         };
-        let mut admissions =
-            admit(&tenant_resources, &self.key, grants, grant_request, state, unclaimed);
+        let mut decisions =
+            check_tenancy(&tenant_resources, &self.key, grants, grant_request, state, unclaimed);
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Topics,
-            std::mem::take(&mut admissions.used),
+            std::mem::take(&mut decisions.used),
         );
-        admissions
+        decisions
     }
 
     /// Applies the node pools and replication bounds of tenants.
@@ -299,14 +299,14 @@ impl TopicReconciler {
     async fn converge(
         &self,
         topics: &[Topic],
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         is_complete: bool,
     ) -> Result<Vec<TopicReport>, ReconcileError> {
         let uid = |topic: &KafkaTopic| topic.uid().unwrap_or_default();
-        let excluded = |uid: &str| admissions.foreign(uid).or_else(|| admissions.unknown(uid));
+        let excluded = |uid: &str| decisions.foreign(uid).or_else(|| decisions.unknown(uid));
         let mut resources = self.resources();
         // A resource with an unknown grant keeps ownership of its topic.
-        resources.retain(|resource| admissions.foreign(&uid(resource)).is_none());
+        resources.retain(|resource| decisions.foreign(&uid(resource)).is_none());
         let superseded = superseded(&resources);
         // The health of a resource that does not manage its topic.
         let excluded = |topic: &Topic| {
@@ -319,12 +319,12 @@ impl TopicReconciler {
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
         let mut steps: BTreeMap<String, TopicStep> =
             owned.iter().map(|topic| (topic.name.clone(), plan::plan(topic, &observed))).collect();
-        let rejected = tenancy::rejected(&owned, admissions);
+        let rejected = tenancy::rejected(&owned, decisions);
         steps.extend(rejected.clone());
         let (finalizer_added, mut blocked) = self.add_finalizers(&owned, &steps).await?;
         blocked.extend(rejected);
         steps.extend(blocked.clone());
-        self.publish(requirements(topics, &steps, admissions, &superseded), is_complete);
+        self.publish(requirements(topics, &steps, decisions, &superseded), is_complete);
         let requests = plan::gather(&steps);
         if requests == plan::Requests::default() {
             self.report_changes(&owned, &steps).await;
@@ -343,7 +343,9 @@ impl TopicReconciler {
                 let release = step == TopicStep::Release;
                 Some(TopicReport { topic: topic.clone(), release, finalizer_added, status })
             }
-            Some(_) if admissions.keeps_status(&*topic.resource, topic.adopted.is_some()) => None,
+            Some(_) if decisions.keeps_status(&*topic.resource, topic.taken_over_id.is_some()) => {
+                None
+            }
             Some(health) => {
                 let status = status::unknown(topic, &health, now);
                 let release = topic.intent != Intent::Exist && health.unobserved.is_none();
@@ -466,16 +468,16 @@ impl TopicReconciler {
     async fn report_unreachable(
         &mut self,
         topics: &[Topic],
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
     ) -> Result<(), ReconcileError> {
         let outage_duration = self.admin.unresponsive_for();
         let (was_in_sync, others): (Vec<_>, Vec<_>) =
             topics.iter().cloned().partition(|topic| self.was_in_sync(topic));
         if outage_duration >= UNOBSERVED_MAX {
             let health = self.waiting().unobserved_for(outage_duration);
-            self.report_without_kafka(&was_in_sync, &health, admissions, false).await?;
+            self.report_without_kafka(&was_in_sync, &health, decisions, false).await?;
         }
-        self.report_without_kafka(&others, &self.waiting(), admissions, false).await
+        self.report_without_kafka(&others, &self.waiting(), decisions, false).await
     }
 
     /// Whether the topic matched its current spec when last observed.
@@ -494,14 +496,14 @@ impl TopicReconciler {
         &mut self,
         topics: &[Topic],
         health: &Health,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         release: bool,
     ) -> Result<(), ReconcileError> {
         let now = Timestamp::now();
         let outcome = |topic: &Topic| {
-            let health = admissions.health_without_kafka(
+            let health = decisions.health_without_kafka(
                 &*topic.resource,
-                topic.adopted.is_some(),
+                topic.taken_over_id.is_some(),
                 health,
             )?;
             let is_released = topic.intent == Intent::Release;

@@ -9,25 +9,25 @@ use super::validate::{Intent, Topic};
 use crate::kafka::THROTTLED_REPLICAS;
 use crate::placement::requirements::{Requirement, Requirements};
 use crate::reason::Reason;
-use crate::tenant::Admissions;
+use crate::tenant::TenancyDecisions;
 
-/// Returns the requirements of the `topics` that own their Kafka topic. Only an admitted spec that
-/// can be applied causes moves. Any other adopted topic just keeps moves within its placement.
+/// Returns the requirements of the `topics` that own their Kafka topic. Only a permitted spec that
+/// can be applied causes moves. Any other managed topic just keeps moves within its placement.
 #[must_use]
 pub(super) fn requirements(
     topics: &[Topic],
     steps: &BTreeMap<String, TopicStep>,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
     superseded: &BTreeMap<String, String>,
 ) -> Requirements {
     let entry = |topic: &Topic| {
         let uid = topic.resource.uid().unwrap_or_default();
-        if admissions.foreign.contains(&uid) || superseded.contains_key(&uid) {
+        if decisions.foreign.contains(&uid) || superseded.contains_key(&uid) {
             return None;
         }
-        let is_admitted =
-            !admissions.unknown.contains(&uid) && !admissions.rejected.contains_key(&uid);
-        let step = steps.get(&topic.name).filter(|_| is_admitted);
+        let is_permitted =
+            !decisions.unknown.contains(&uid) && !decisions.rejected.contains_key(&uid);
+        let step = steps.get(&topic.name).filter(|_| is_permitted);
         Some((topic.name.clone(), requirement(topic, step)))
     };
     topics.iter().filter_map(entry).collect()
@@ -43,7 +43,7 @@ fn requirement(topic: &Topic, step: Option<&TopicStep>) -> Requirement {
         )
     );
     let is_managed =
-        applies || topic.adopted.is_some() || matches!(step, Some(TopicStep::Create(_)));
+        applies || topic.taken_over_id.is_some() || matches!(step, Some(TopicStep::Create(_)));
     if topic.intent != Intent::Exist || !is_managed {
         return Requirement::default();
     }
@@ -65,27 +65,33 @@ mod tests {
     use crate::topic::validate::validate;
 
     #[test]
-    fn only_admitted_owner_causes_moves() {
+    fn only_permitted_owner_causes_moves() {
         let spec =
             json!({"clusterRef": {"name": "events"}, "replicas": 2, "placement": {"racks": ["a"]}});
-        let handed_over = |is_adopted: bool, step, admissions: &Admissions, owner: Option<&str>| {
-            let topic =
-                Topic { adopted: is_adopted.then(String::new), ..validate(&resource(&spec)) };
-            let steps = [("orders".to_owned(), step)].into();
-            let superseded = owner.map(|it| ("1".to_owned(), it.to_owned())).into_iter().collect();
-            let all = requirements(&[topic], &steps, admissions, &superseded);
-            all.get("orders").map(|it| (it.replicas, it.placement.is_some()))
-        };
-        let admitted = Admissions::default();
-        let foreign = Admissions { foreign: ["1".to_owned()].into(), ..Admissions::default() };
-        let unknown = Admissions { unknown: ["1".to_owned()].into(), ..Admissions::default() };
+        let handed_over =
+            |is_taken_over: bool, step, decisions: &TenancyDecisions, owner: Option<&str>| {
+                let topic = Topic {
+                    taken_over_id: is_taken_over.then(String::new),
+                    ..validate(&resource(&spec))
+                };
+                let steps = [("orders".to_owned(), step)].into();
+                let superseded =
+                    owner.map(|it| ("1".to_owned(), it.to_owned())).into_iter().collect();
+                let all = requirements(&[topic], &steps, decisions, &superseded);
+                all.get("orders").map(|it| (it.replicas, it.placement.is_some()))
+            };
+        let permitted = TenancyDecisions::default();
+        let foreign =
+            TenancyDecisions { foreign: ["1".to_owned()].into(), ..TenancyDecisions::default() };
+        let unknown =
+            TenancyDecisions { unknown: ["1".to_owned()].into(), ..TenancyDecisions::default() };
         let stall = || TopicStep::Stall { reason: Reason::Refused, message: String::new() };
-        assert_eq!(handed_over(true, TopicStep::Nothing, &admitted, None), Some((Some(2), true)));
+        assert_eq!(handed_over(true, TopicStep::Nothing, &permitted, None), Some((Some(2), true)));
         assert_eq!(handed_over(true, TopicStep::Nothing, &foreign, None), None);
-        assert_eq!(handed_over(true, TopicStep::Nothing, &admitted, Some("older")), None);
+        assert_eq!(handed_over(true, TopicStep::Nothing, &permitted, Some("older")), None);
         assert_eq!(handed_over(true, TopicStep::Nothing, &unknown, None), Some((None, true)));
         assert_eq!(handed_over(false, TopicStep::Nothing, &unknown, None), Some((None, false)));
-        assert_eq!(handed_over(true, stall(), &admitted, None), Some((None, true)));
-        assert_eq!(handed_over(false, stall(), &admitted, None), Some((None, false)));
+        assert_eq!(handed_over(true, stall(), &permitted, None), Some((None, true)));
+        assert_eq!(handed_over(false, stall(), &permitted, None), Some((None, false)));
     }
 }

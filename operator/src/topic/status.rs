@@ -19,7 +19,7 @@ use crate::reason::Reason;
 pub(super) fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTopicStatus {
     let mut status = topic.resource.status.clone().unwrap_or_default();
     // The cached resource may lag behind the last write.
-    status.topic_id.clone_from(&topic.adopted);
+    status.topic_id.clone_from(&topic.taken_over_id);
     status.copied_configs.clone_from(&topic.copied_configs);
     with_conditions(status, topic, health, now)
 }
@@ -77,9 +77,9 @@ pub(super) fn status(
         health
     };
     let topic_id = match state {
-        Some(state) => adopts(topic, state, observed, step).then(|| state.id.to_string()),
+        Some(state) => takes_over(topic, state, observed, step).then(|| state.id.to_string()),
         // The broker may have stale metadata or have returned an error.
-        None => topic.adopted.clone(),
+        None => topic.taken_over_id.clone(),
     };
     let status = KafkaTopicStatus {
         topic_name: Some(topic.name.clone()),
@@ -104,29 +104,34 @@ fn copied_configs(
     linked::kept(topic, state, configs, observed.linked.get(&topic.name))
 }
 
-/// Whether an adopted topic with an unchanged spec could not be observed because of a transient
+/// Whether a managed topic with an unchanged spec could not be observed because of a transient
 /// error or stale metadata.
 fn is_unobserved(topic: &Topic, observed: &ObservedTopics, step: &TopicStep) -> bool {
     let status = topic.resource.status.as_ref();
     let is_described = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
         && !observed.configs.get(&topic.name).is_some_and(Result::is_err);
     matches!(step, TopicStep::Wait { reason: Reason::TryingAgain, .. })
-        && topic.adopted.is_some()
+        && topic.taken_over_id.is_some()
         && status.and_then(|status| status.observed_generation)
             == topic.resource.metadata.generation
         && !is_described
 }
 
-/// Whether the resource manages the topic. Adoption happens once the topic has been compared with
-/// the spec without a conflict.
-fn adopts(topic: &Topic, state: &TopicState, observed: &ObservedTopics, step: &TopicStep) -> bool {
+/// Whether the resource manages the topic. The takeover happens once the topic has been compared
+/// with the spec without a conflict.
+fn takes_over(
+    topic: &Topic,
+    state: &TopicState,
+    observed: &ObservedTopics,
+    step: &TopicStep,
+) -> bool {
     let compared = is_compared(topic, observed);
     let is_compatible = match step {
         TopicStep::Nothing | TopicStep::Change { .. } => compared,
         TopicStep::Wait { reason, .. } => compared && *reason != Reason::TryingAgain,
         _ => false,
     };
-    is_compatible || topic.has_adopted(state)
+    is_compatible || topic.has_taken_over(state)
 }
 
 /// Whether the topic's configs are known.

@@ -14,7 +14,8 @@ use crate::k8s::ownership::controller_of;
 use crate::placement::requirements::{Requirement, Requirements, prefix_key};
 use crate::reason::Reason;
 use crate::tenant::{
-    Admissions, Amounts, ClaimState, Grant, GrantRequest, Grants, PrefixScope, Violation, name_list,
+    Amounts, ClaimState, Grant, GrantRequest, Grants, PrefixScope, TenancyDecisions, Violation,
+    name_list,
 };
 
 const SUBJECT: &str = "this namespace";
@@ -139,7 +140,7 @@ pub(super) fn state(
     exists: bool,
 ) -> ClaimState {
     let Some(status) = status.filter(|status| status.topic_id.is_some()) else {
-        // A topic left by an earlier resource uses capacity even if it is never adopted.
+        // A topic left by an earlier resource uses capacity even if it is never taken over.
         return if exists { ClaimState::Changing } else { ClaimState::New };
     };
     let is_current = status.observed_generation == topic.metadata.generation;
@@ -149,9 +150,12 @@ pub(super) fn state(
 /// Returns a Stall step for each rejected topic, keyed by topic name. A topic that is being deleted
 /// is not stalled.
 #[must_use]
-pub(super) fn rejected(topics: &[&Topic], admissions: &Admissions) -> BTreeMap<String, TopicStep> {
+pub(super) fn rejected(
+    topics: &[&Topic],
+    decisions: &TenancyDecisions,
+) -> BTreeMap<String, TopicStep> {
     let steps = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
-        let violation = admissions.rejected.get(&topic.resource.uid()?)?;
+        let violation = decisions.rejected.get(&topic.resource.uid()?)?;
         let (reason, message) = (violation.rule, violation.message.clone());
         Some((topic.name.clone(), TopicStep::Stall { reason, message }))
     });
@@ -328,7 +332,7 @@ mod tests {
             ClaimState::Changing,
             "existing topic is counted"
         );
-        let adopted = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..rejected };
-        assert_eq!(state(&topic, Some(&adopted), true), ClaimState::Applied);
+        let taken_over = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..rejected };
+        assert_eq!(state(&topic, Some(&taken_over), true), ClaimState::Applied);
     }
 }

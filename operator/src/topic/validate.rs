@@ -30,8 +30,8 @@ pub(super) struct Topic {
     /// Configs set on the topic itself.
     pub configs: Configs,
     pub intent: Intent,
-    /// The ID of the adopted topic.
-    pub adopted: Option<String>,
+    /// The ID of the topic that the resource has taken over.
+    pub taken_over_id: Option<String>,
     /// `status.copiedConfigs`.
     pub copied_configs: Vec<String>,
 }
@@ -50,8 +50,8 @@ pub(super) enum Intent {
 impl Topic {
     /// Whether the resource already manages this topic.
     #[must_use]
-    pub(super) fn has_adopted(&self, state: &TopicState) -> bool {
-        self.adopted.as_ref() == Some(&state.id.to_string())
+    pub(super) fn has_taken_over(&self, state: &TopicState) -> bool {
+        self.taken_over_id.as_ref() == Some(&state.id.to_string())
     }
 
     /// Whether the resource carries the operator's finalizer.
@@ -61,7 +61,7 @@ impl Topic {
     }
 
     /// Whether to add (`true`) or remove the finalizer, if either. `is_managed` means that the
-    /// topic is adopted or about to be created. An unmanaged topic must outlive the resource.
+    /// topic is taken over or about to be created. An unmanaged topic must outlive the resource.
     #[must_use]
     pub(super) fn finalizer_change(&self, is_managed: bool) -> Option<bool> {
         if self.intent != Intent::Exist {
@@ -95,7 +95,7 @@ pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
         default_replicas: None,
         configs: configs(resource),
         intent,
-        adopted: resource.status.as_ref().and_then(|status| status.topic_id.clone()),
+        taken_over_id: resource.status.as_ref().and_then(|status| status.topic_id.clone()),
         copied_configs: resource.status.iter().flat_map(|it| it.copied_configs.clone()).collect(),
     }
 }

@@ -36,8 +36,8 @@ pub(super) struct Group {
 pub(super) type Groups = BTreeMap<String, Group>;
 
 impl Group {
-    /// Configs of an unadopted group that are not in the spec. Reverting them as drift could
-    /// disrupt its members.
+    /// Configs that are not in the spec, before a group is taken over. Reverting them as drift
+    /// could disrupt its members.
     fn extra_configs<'a>(&self, found: &'a Configs) -> Vec<&'a String> {
         let is_named = |name: &String| self.configs.iter().any(|own| own.contains_key(name));
         found.keys().filter(|name| !self.is_held && !is_named(name)).collect()
@@ -87,23 +87,23 @@ pub(super) fn changes(
     groups.iter().filter_map(change).collect()
 }
 
-/// The groups that a resource manages or is about to adopt.
+/// The groups that a resource manages or is about to take over.
 pub(super) fn claimed_groups<'a>(
     groups: &'a Groups,
     found: &'a ResultsByName<Configs>,
 ) -> impl Iterator<Item = &'a String> {
-    let is_adoptable = move |id: &String, group: &Group| {
+    let can_take_over = move |id: &String, group: &Group| {
         found
             .get(id)
             .is_some_and(|it| it.as_ref().is_ok_and(|it| group.extra_configs(it).is_empty()))
     };
-    let held = groups.iter().filter(move |(id, group)| group.is_held || is_adoptable(id, group));
+    let held = groups.iter().filter(move |(id, group)| group.is_held || can_take_over(id, group));
     held.map(|(id, _)| id)
 }
 
-/// Stalls if an unadopted group has configs that are not in the spec.
+/// Stalls if a group that is not taken over yet has configs that are not in the spec.
 #[must_use]
-pub(super) fn adoption_conflict(
+pub(super) fn takeover_conflict(
     groups: &Groups,
     found: &ResultsByName<Configs>,
 ) -> Option<UserStep> {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_of_unadopted_group_are_not_drift() {
+    fn configs_of_group_are_not_drift_before_takeover() {
         let configs = |all: &[(&str, &str)]| -> Configs {
             all.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
         };
@@ -165,7 +165,7 @@ mod tests {
         let found = ResultsByName::from([("g".to_owned(), Ok(configs(&[other])))]);
         assert!(changes(&group(false), &found).is_empty());
         assert_eq!(claimed_groups(&group(false), &found).count(), 0);
-        let Some(UserStep::Stall { reason, message }) = adoption_conflict(&group(false), &found)
+        let Some(UserStep::Stall { reason, message }) = takeover_conflict(&group(false), &found)
         else {
             panic!("expected a stall")
         };
@@ -175,6 +175,6 @@ mod tests {
         let expected = [(own.0, Some(own.1.to_owned())), (other.0, None)];
         let expected = expected.map(|(name, value)| (name.to_owned(), value));
         assert_eq!(change, ConfigChange::from(expected));
-        assert_eq!(adoption_conflict(&group(true), &found), None);
+        assert_eq!(takeover_conflict(&group(true), &found), None);
     }
 }

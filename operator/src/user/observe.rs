@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_security::acl::is_range;
 use barnabas_wire::ErrorCode;
 
-use super::adoption::may_have_owner;
 use super::plan::ObservedUsers;
+use super::takeover::may_have_owner;
 use super::validate::User;
 use crate::kafka::{AclEntry, Admin, Configs, Error, Quotas, ResultsByName};
 

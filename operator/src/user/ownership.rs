@@ -57,10 +57,10 @@ pub(super) type LostClaims = BTreeMap<(String, Entity), Owner>;
 pub(super) fn claims(
     resource: &KafkaUser,
     last_status: Option<&KafkaUserStatus>,
-    is_adopted: bool,
+    is_taken_over: bool,
 ) -> Vec<OwnershipClaim> {
-    let last_status = last_status.filter(|_| is_adopted);
-    let users = if is_adopted { held_users(resource, last_status) } else { BTreeSet::new() };
+    let last_status = last_status.filter(|_| is_taken_over);
+    let users = if is_taken_over { held_users(resource, last_status) } else { BTreeSet::new() };
     let groups = last_status
         .into_iter()
         .flat_map(|last_status| last_status.groups.iter().cloned())
@@ -92,7 +92,7 @@ fn of_kind(
     current.chain(former).collect()
 }
 
-/// The Kafka names of the users that an adopted resource manages.
+/// The Kafka names of the users that a resource manages after its takeover.
 fn held_users(resource: &KafkaUser, last_status: Option<&KafkaUserStatus>) -> BTreeSet<String> {
     let recorded = last_status.into_iter().flat_map(|last_status| &last_status.service_accounts);
     let recorded: BTreeSet<String> = recorded.map(|name| resource.service_account(name)).collect();
@@ -122,10 +122,10 @@ pub(super) fn lost_claims<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> 
     claims.sort_by_cached_key(|(claimant, claim)| {
         let resource = &claimant.resource;
         let is_tenant = resource.is_cross_namespace();
-        let is_taken_over = kept.contains(&(&claim.entity, false))
+        let has_successor = kept.contains(&(&claim.entity, false))
             || (is_tenant && kept.contains(&(&claim.entity, true)));
         let revokes = !claim.is_wanted && claim.is_held && (claimant.had_access || !is_tenant);
-        let priority = (!revokes || is_taken_over, !claim.is_wanted);
+        let priority = (!revokes || has_successor, !claim.is_wanted);
         let rank = (priority, is_tenant, !(claim.is_held && claimant.had_access), !claim.is_held);
         (rank, resource.creation_timestamp(), resource.name_any(), resource.namespace())
     });
@@ -158,7 +158,7 @@ fn retained_entities<'a>(
 }
 
 /// Returns the UIDs of resources in the cluster's namespace that take over a tenant's user. They
-/// adopt it immediately, or the tenant would keep its access indefinitely.
+/// take it over immediately, or the tenant would keep its access indefinitely.
 #[must_use]
 pub(super) fn successors<'a>(
     claimants: impl Iterator<Item = &'a Claimant>,
@@ -274,7 +274,7 @@ mod tests {
     use super::super::plan::tests::resource;
     use super::*;
 
-    /// An adopted KafkaUser for these ServiceAccounts.
+    /// A KafkaUser that has taken over these ServiceAccounts.
     fn user(name: &str, second: u32, accounts: &[&str], status: &Value) -> Claimant {
         let metadata = json!({
             "name": name, "uid": name, "finalizers": [FINALIZER],

@@ -69,8 +69,8 @@ pub(super) fn plan(
 ) -> UserStep {
     let mut change = change(user, observed, password);
     if user.is_leaving {
-        // Nothing needs revoking if the user was never adopted.
-        return if user.is_adopted && change != UserChange::default() {
+        // Nothing needs revoking if the user was never taken over.
+        return if user.is_taken_over && change != UserChange::default() {
             UserStep::Change(change)
         } else {
             UserStep::Release
@@ -81,8 +81,8 @@ pub(super) fn plan(
         let message = "waiting for the brokers to restart with authorization enabled".to_owned();
         return UserStep::Wait { reason: Reason::WaitingForCluster, message };
     }
-    if !user.is_adopted
-        && let Some(step) = adoption_conflict(user, &change, observed, password)
+    if !user.is_taken_over
+        && let Some(step) = takeover_conflict(user, &change, observed, password)
     {
         return step;
     }
@@ -97,12 +97,12 @@ pub(super) fn obstacle(user: &User, observed: &ObservedUsers) -> Option<UserStep
     let rejection = || user.groups.keys().find_map(rejection);
     let obstacle = ranges::obstacle(user, observed.supports_ranges);
     let obstacle = obstacle.or_else(|| user.obstacle.clone()).or_else(rejection);
-    obstacle.or_else(|| groups::adoption_conflict(&user.groups, &observed.groups))
+    obstacle.or_else(|| groups::takeover_conflict(&user.groups, &observed.groups))
 }
 
-/// Blocks adoption of an existing user if that would remove or replace anything, which could lock
-/// out its clients.
-fn adoption_conflict(
+/// Blocks the takeover of an existing user if that would remove or replace anything, which could
+/// lock out its clients.
+fn takeover_conflict(
     user: &User,
     change: &UserChange,
     observed: &ObservedUsers,

@@ -32,7 +32,7 @@ use crate::kafka::Admin;
 use crate::key::ClusterKey;
 use crate::managed::{Name, WorkerContext};
 use crate::metrics::Metrics;
-use crate::tenant::{Admissions, Amounts, Grant, UsageKind, admit};
+use crate::tenant::{Amounts, Grant, TenancyDecisions, UsageKind, check_tenancy};
 use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
 /// Reconciles the KafkaUsers of one cluster.
@@ -119,10 +119,10 @@ impl UserReconciler {
         &mut self,
         batch: &[Arc<KafkaUser>],
         gone: Vec<Claimant>,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
     ) -> Vec<User> {
         let mut claimants: Vec<Claimant> =
-            batch.iter().map(|it| self.claimant(it, admissions)).collect();
+            batch.iter().map(|it| self.claimant(it, decisions)).collect();
         claimants.extend(gone);
         let batch_len = claimants.len();
         let entities: BTreeSet<&Entity> =
@@ -130,33 +130,33 @@ impl UserReconciler {
         let uids: BTreeSet<Option<String>> = claimants.iter().map(|it| it.resource.uid()).collect();
         let mut others = self.context.members_of(&self.key);
         others.retain(|resource| !uids.contains(&resource.uid()));
-        let others = others.iter().map(|it| self.claimant(it, admissions));
+        let others = others.iter().map(|it| self.claimant(it, decisions));
         let others: Vec<Claimant> = others
             .filter(|other| other.claims.iter().any(|claim| entities.contains(&claim.entity)))
             .collect();
         claimants.extend(others);
-        let batch_len = self.hand_over(&mut claimants, batch_len, admissions).await;
+        let batch_len = self.hand_over(&mut claimants, batch_len, decisions).await;
         let competing =
-            || claimants.iter().filter(|claimant| tenancy::competes(claimant, admissions));
+            || claimants.iter().filter(|claimant| tenancy::competes(claimant, decisions));
         let lost = ownership::lost_claims(competing());
         let successors = ownership::successors(competing(), &lost);
         claimants.truncate(batch_len);
         for claimant in &mut claimants {
             if claimant.resource.metadata.uid.as_ref().is_some_and(|uid| successors.contains(uid)) {
                 self.record(&claimant.resource);
-                *claimant = self.claimant(&claimant.resource, admissions);
+                *claimant = self.claimant(&claimant.resource, decisions);
             }
         }
         claimants.iter().flat_map(|it| users(&it.resource, &it.claims, &lost)).collect()
     }
 
-    /// Lets renamed resources adopt their users, and moves them into the batch, which is the start
-    /// of `all`. Returns the new length of the batch.
+    /// Lets renamed resources take over their users, and moves them into the batch, which is the
+    /// start of `all`. Returns the new length of the batch.
     async fn hand_over(
         &mut self,
         all: &mut [Claimant],
         mut batch_len: usize,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
     ) -> usize {
         let is_leaving = |it: &&Claimant| {
             is_deleted(&it.resource)
@@ -166,15 +166,15 @@ impl UserReconciler {
         for old in &leaving {
             let is_successor = |new: &Claimant| {
                 ownership::is_renamed(old, new)
-                    && tenancy::is_admitted(&new.resource, admissions)
-                    && tenancy::competes(new, admissions)
+                    && tenancy::is_permitted(&new.resource, decisions)
+                    && tenancy::competes(new, decisions)
             };
             let Some(at) = all.iter().position(is_successor) else { continue };
             if !Box::pin(self.can_take_over(&all[at].resource)).await {
                 continue;
             }
             self.record(&all[at].resource);
-            all[at] = self.claimant(&all[at].resource, admissions);
+            all[at] = self.claimant(&all[at].resource, decisions);
             if at >= batch_len {
                 all.swap(at, batch_len);
                 batch_len += 1;
@@ -183,15 +183,15 @@ impl UserReconciler {
         batch_len
     }
 
-    fn claimant(&self, resource: &Arc<KafkaUser>, admissions: &Admissions) -> Claimant {
+    fn claimant(&self, resource: &Arc<KafkaUser>, decisions: &TenancyDecisions) -> Claimant {
         let claims =
-            ownership::claims(resource, self.last_status(resource), self.is_adopted(resource));
-        let claims = tenancy::admitted(resource, claims, admissions);
+            ownership::claims(resource, self.last_status(resource), self.is_taken_over(resource));
+        let claims = tenancy::permitted(resource, claims, decisions);
         Claimant { resource: Arc::clone(resource), claims, had_access: self.had_access(resource) }
     }
 
     /// Updates the brokers' tenants, and checks cross-namespace users against their grants.
-    async fn admissions(&mut self, batch: &[Arc<KafkaUser>], full: bool) -> Admissions {
+    async fn decisions(&mut self, batch: &[Arc<KafkaUser>], full: bool) -> TenancyDecisions {
         let tenant_users = self.context.cross_namespace(&self.key, batch.iter());
         let mut grants = self.context.grants(&self.key, &tenant_users).await;
         let (key, context) = (&self.key, &*self.context);
@@ -199,16 +199,22 @@ impl UserReconciler {
         let state =
             |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
-        let mut admissions =
-            admit(&tenant_users, &self.key, grants, tenancy::grant_request, state, unclaimed);
+        let mut decisions = check_tenancy(
+            &tenant_users,
+            &self.key,
+            grants,
+            tenancy::grant_request,
+            state,
+            unclaimed,
+        );
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Users,
-            std::mem::take(&mut admissions.used),
+            std::mem::take(&mut decisions.used),
         );
         let (client, tenants) = (&self.context.client, &self.context.tenants);
-        tenants.reserve_names(client, &self.key, batch, &tenant_users, &mut admissions).await;
-        admissions
+        tenants.reserve_names(client, &self.key, batch, &tenant_users, &mut decisions).await;
+        decisions
     }
 
     async fn reconcile_users(
@@ -228,9 +234,9 @@ impl UserReconciler {
         // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
         let hold = hold.filter(|_| self.knows_all_deletions(resources));
-        let admissions = self.admissions(resources, full).await;
+        let decisions = self.decisions(resources, full).await;
         let hold = hold.filter(|_| self.broker_tenants.is_settled());
-        let users = self.users(resources, gone, &admissions).await;
+        let users = self.users(resources, gone, &decisions).await;
         let users = users.as_slice();
         if users.is_empty() {
             self.context.connections.confirm_revocations(&self.key, hold);
@@ -240,20 +246,20 @@ impl UserReconciler {
         let stopped = self.context.cluster(&self.key).and_then(|it| it.stopped());
         if stopped.is_some() || !self.context.cluster_exists(&self.key) {
             loaded?;
-            return self.report_without_cluster(users, &admissions, stopped).await;
+            return self.report_without_cluster(users, &decisions, stopped).await;
         }
         let now = Timestamp::now();
         if !self.context.cluster_serves(&self.key) {
             let waiting = self.waiting();
-            let report = |user: &User| UserReport::without_kafka(user, &admissions, &waiting, now);
+            let report = |user: &User| UserReport::without_kafka(user, &decisions, &waiting, now);
             return self.write_reports(users.iter().filter_map(report).collect()).await;
         }
-        let converged = Box::pin(self.converge(users, &admissions, loaded, full, hold)).await;
+        let converged = Box::pin(self.converge(users, &decisions, loaded, full, hold)).await;
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut reports) => {
                 for report in &mut reports {
-                    status::add_warnings(&mut report.status, &report.user, &admissions, now);
+                    status::add_warnings(&mut report.status, &report.user, &decisions, now);
                     self.warn_if_unrecorded(report, now);
                 }
                 // A broker partitioned from the controllers would reject requests indefinitely.
@@ -265,7 +271,7 @@ impl UserReconciler {
             Err(ReconcileError::Kafka(error)) => {
                 // Switch brokers, in case this one accepts connections but never responds.
                 self.admin.switch_broker().await;
-                self.report_unreachable(users, &admissions).await?;
+                self.report_unreachable(users, &decisions).await?;
                 Err(error.into())
             }
             Err(error) => Err(error),
@@ -289,7 +295,7 @@ impl UserReconciler {
     async fn report_unreachable(
         &mut self,
         users: &[User],
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
     ) -> Result<(), ReconcileError> {
         let (now, outage_duration) = (Timestamp::now(), self.admin.unresponsive_for());
         let waiting = self.waiting();
@@ -297,7 +303,7 @@ impl UserReconciler {
         let (was_in_sync, others): (Vec<&User>, Vec<&User>) =
             users.iter().partition(|user| self.was_in_sync(user));
         let report =
-            |user: &User, health: &Health| UserReport::without_kafka(user, admissions, health, now);
+            |user: &User, health: &Health| UserReport::without_kafka(user, decisions, health, now);
         let mut reports: Vec<UserReport> =
             others.into_iter().filter_map(|user| report(user, &waiting)).collect();
         if outage_duration >= UNOBSERVED_MAX {

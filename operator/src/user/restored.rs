@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_security::oauth_group;
 
-use super::adoption::UNCLAIMED;
 use super::password::is_marked;
 use super::plan::ObservedUsers;
 use super::step::{UserChange, UserStep};
+use super::takeover::UNCLAIMED;
 use super::validate::DENY;
 
 /// The name in ACLs that apply to all users.
@@ -55,7 +55,7 @@ pub(super) fn revocations(
 }
 
 /// The owners for the Deny ACLs and quotas that remain after the [`revocations`]. Their tenants
-/// could not adopt them otherwise: the restored owners are stale, and older backups have none.
+/// could not take them over otherwise: the restored owners are stale, and older backups have none.
 #[must_use]
 pub(super) fn remnants(
     all: &ObservedUsers,

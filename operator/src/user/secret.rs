@@ -498,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn does_not_adopt_foreign_secrets() {
+    fn does_not_take_over_foreign_secrets() {
         let user = resource(&json!({}), &json!({}));
         let found = |metadata: &Value| -> Secret {
             serde_json::from_value(json!({"metadata": metadata})).unwrap()

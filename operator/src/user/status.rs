@@ -8,7 +8,7 @@ use super::step::UserStep;
 use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
 use crate::reason::Reason;
-use crate::tenant::{Admissions, Warning, warn};
+use crate::tenant::{TenancyDecisions, Warning, warn};
 
 /// The status of a user. `step` is the remaining work, `open` a listener without authentication,
 /// and `expires` the expiry of the user's certificate.
@@ -67,11 +67,11 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
 pub(super) fn add_warnings(
     status: &mut KafkaUserStatus,
     user: &User,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
     now: Timestamp,
 ) {
     let resource = &user.resource;
-    let reserved = resource.uid().and_then(|uid| admissions.warnings.get(&uid).cloned());
+    let reserved = resource.uid().and_then(|uid| decisions.warnings.get(&uid).cloned());
     let warnings: Vec<Warning> = reserved.into_iter().chain(ineffective_deny(resource)).collect();
     let before = resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
     warn(&mut status.conditions, &warnings, before, now);

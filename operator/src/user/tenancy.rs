@@ -7,19 +7,20 @@ use barnabas_crds::user::AuthenticationType;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use super::adoption::may_adopt;
 use super::groups::may_write;
 use super::ownership::{Claimant, Entity, OwnershipClaim};
 use super::password::is_marked;
 use super::plan::ObservedUsers;
 use super::step::{UserChange, UserStep};
+use super::takeover::may_take_over;
 use super::validate::{DENY, User, entries, is_tenant_oauth};
 use crate::condition::Health;
 use crate::kafka::{AclEntry, principal};
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
 use crate::tenant::{
-    Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation, is_name_rejected, name_list,
+    Amounts, ClaimState, Grant, GrantRequest, TenancyDecisions, Violation, is_name_rejected,
+    name_list,
 };
 
 /// `ResourceType.TOPIC`.
@@ -90,9 +91,9 @@ fn unmapped(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
 
 /// The health of a live resource whose OAuth subject or group is not its namespace's.
 #[must_use]
-pub(super) fn withdrawal(resource: &KafkaUser, admissions: &Admissions) -> Option<Health> {
+pub(super) fn withdrawal(resource: &KafkaUser, decisions: &TenancyDecisions) -> Option<Health> {
     let applies = is_tenant_oauth(resource) && resource.metadata.deletion_timestamp.is_none();
-    admissions.foreign(resource.metadata.uid.as_deref().filter(|_| applies)?)
+    decisions.foreign(resource.metadata.uid.as_deref().filter(|_| applies)?)
 }
 
 /// Checks the length of the namespace-prefixed name. CRD validation rules cannot, because they have
@@ -239,26 +240,26 @@ pub(super) fn state(
 /// The health of a user that never had access and whose namespace has no grant. Such a user never
 /// affects Kafka.
 #[must_use]
-pub(super) fn never_admitted(
+pub(super) fn never_permitted(
     user: &User,
     had_access: bool,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
 ) -> Option<Health> {
-    admissions.foreign(&user.resource.uid()?).filter(|_| !had_access)
+    decisions.foreign(&user.resource.uid()?).filter(|_| !had_access)
 }
 
 /// Protects an existing user from a resource that does not hold it, whatever its finalizers are.
 ///
-/// A tenant's resource deletes no such user. It adopts only one that its namespace owns, without
-/// ACLs beyond the grant or a credential that the operator did not create: `passwordFrom` does not
-/// prove that the tenant knows the current password. A resource in the cluster's namespace may
-/// adopt a user with such a credential, but does not delete it before that.
+/// A tenant's resource deletes no such user. It takes over only one that its namespace owns,
+/// without ACLs beyond the grant or a credential that the operator did not create: `passwordFrom`
+/// does not prove that the tenant knows the current password. A resource in the cluster's namespace
+/// may take over a user with such a credential, but does not delete it before that.
 #[must_use]
 pub(super) fn prevent_takeover(
     user: &User,
     is_held: bool,
     observed: &ObservedUsers,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
 ) -> Option<UserStep> {
     if is_held {
         return None;
@@ -284,7 +285,7 @@ pub(super) fn prevent_takeover(
         let message = "ACLs cannot be read until the cluster has authorization enabled".to_owned();
         return Some(UserStep::Wait { reason: Reason::WaitingForCluster, message });
     }
-    if !may_adopt(user, observed) {
+    if !may_take_over(user, observed) {
         let message = format!(
             "user {} exists in Kafka and does not belong to this namespace: choose another \
              userName, or ask the owner of the KafkaCluster to transfer it with `barnabas user \
@@ -293,7 +294,7 @@ pub(super) fn prevent_takeover(
         );
         return Some(UserStep::stall(Reason::UserExists, message));
     }
-    if not_granted(user, observed, admissions).is_empty() {
+    if not_granted(user, observed, decisions).is_empty() {
         return None;
     }
     let message = format!(
@@ -304,17 +305,17 @@ pub(super) fn prevent_takeover(
     Some(UserStep::stall(Reason::UserExists, message))
 }
 
-fn grant_of<'a>(user: &User, admissions: &'a Admissions) -> Option<&'a Grant> {
-    admissions.grants.get(&user.resource.namespace().unwrap_or_default())?.as_ref()
+fn grant_of<'a>(user: &User, decisions: &'a TenancyDecisions) -> Option<&'a Grant> {
+    decisions.grants.get(&user.resource.namespace().unwrap_or_default())?.as_ref()
 }
 
 /// The user's ACLs in Kafka that exceed its namespace's grant.
 fn not_granted(
     user: &User,
     observed: &ObservedUsers,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
 ) -> BTreeSet<AclEntry> {
-    let grant = grant_of(user, admissions);
+    let grant = grant_of(user, decisions);
     let found = observed.acls.as_ref().and_then(|acls| acls.get(&user.name));
     let is_granted = |acl: &AclEntry| grant.is_some_and(|grant| broken_rule(grant, acl).is_none());
     found.into_iter().flatten().filter(|acl| !is_granted(acl)).cloned().collect()
@@ -322,8 +323,8 @@ fn not_granted(
 
 /// Stalls a user that breaks a rule. A user that is leaving is not stalled.
 #[must_use]
-pub(super) fn rejection(user: &User, admissions: &Admissions) -> Option<UserStep> {
-    let violation = admissions.rejected.get(&user.resource.uid()?)?;
+pub(super) fn rejection(user: &User, decisions: &TenancyDecisions) -> Option<UserStep> {
+    let violation = decisions.rejected.get(&user.resource.uid()?)?;
     (!user.is_leaving).then(|| UserStep::stall(violation.rule, violation.message.clone()))
 }
 
@@ -335,14 +336,14 @@ pub(super) fn confine(
     mut restriction: UserChange,
     user: &User,
     observed: &ObservedUsers,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
 ) -> UserChange {
-    let is_rejected = user.resource.uid().is_some_and(|uid| admissions.rejected.contains_key(&uid));
-    if !is_rejected && grant_of(user, admissions).is_none() {
+    let is_rejected = user.resource.uid().is_some_and(|uid| decisions.rejected.contains_key(&uid));
+    if !is_rejected && grant_of(user, decisions).is_none() {
         return restriction;
     }
-    let mut ungranted = not_granted(user, observed, admissions);
-    if grant_of(user, admissions).is_some() {
+    let mut ungranted = not_granted(user, observed, decisions);
+    if grant_of(user, decisions).is_some() {
         ungranted.retain(|acl| acl.permission_type != DENY);
     } else {
         restriction.create_acls.clear();
@@ -351,42 +352,42 @@ pub(super) fn confine(
     restriction
 }
 
-/// Filters a resource's claims. A resource that is not admitted claims no new groups, or it could
+/// Filters a resource's claims. A resource that is not permitted claims no new groups, or it could
 /// block other namespaces. Groups and OAuth names that are no longer granted are released.
 #[must_use]
-pub(super) fn admitted(
+pub(super) fn permitted(
     resource: &KafkaUser,
     mut claims: Vec<OwnershipClaim>,
-    admissions: &Admissions,
+    decisions: &TenancyDecisions,
 ) -> Vec<OwnershipClaim> {
-    let is_withdrawn = withdrawal(resource, admissions).is_some();
+    let is_withdrawn = withdrawal(resource, decisions).is_some();
     claims.retain_mut(|claim| {
         claim.is_wanted &= !is_withdrawn;
         let Entity::Group(id) = &claim.entity else { return true };
-        let grant = admissions.grants.get(&resource.namespace().unwrap_or_default());
+        let grant = decisions.grants.get(&resource.namespace().unwrap_or_default());
         if grant.is_some_and(|grant| grant.as_ref().is_none_or(|it| !it.allows_group(id))) {
             claim.is_wanted = false;
         }
-        claim.is_held || (claim.is_wanted && is_admitted(resource, admissions))
+        claim.is_held || (claim.is_wanted && is_permitted(resource, decisions))
     });
     claims
 }
 
 /// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant
-/// that has the user, so it has to be admitted first.
+/// that has the user, so it has to be permitted first.
 #[must_use]
-pub(super) fn competes(claimant: &Claimant, admissions: &Admissions) -> bool {
+pub(super) fn competes(claimant: &Claimant, decisions: &TenancyDecisions) -> bool {
     let resource = &*claimant.resource;
     claimant.had_access
         || resource.is_cross_namespace()
         || resource.metadata.deletion_timestamp.is_some()
-        || (is_admitted(resource, admissions) && !is_name_rejected(resource))
+        || (is_permitted(resource, decisions) && !is_name_rejected(resource))
 }
 
 /// Whether a resource is known to break no tenant rule.
-pub(super) fn is_admitted(resource: &KafkaUser, admissions: &Admissions) -> bool {
+pub(super) fn is_permitted(resource: &KafkaUser, decisions: &TenancyDecisions) -> bool {
     let uid = resource.uid().unwrap_or_default();
-    !admissions.rejected.contains_key(&uid) && !admissions.unknown.contains(&uid)
+    !decisions.rejected.contains_key(&uid) && !decisions.unknown.contains(&uid)
 }
 
 #[cfg(test)]
@@ -581,29 +582,29 @@ mod tests {
             grant.is_enforced = is_enforced;
             assert_eq!(rule(&grant, &spec).is_empty(), revoked == 0);
             let grants = Grants::from([("shop".to_owned(), Some(grant))]);
-            let admissions = Admissions { grants, ..Admissions::default() };
-            let change = confine(UserChange::default(), &user, &observed, &admissions);
+            let decisions = TenancyDecisions { grants, ..TenancyDecisions::default() };
+            let change = confine(UserChange::default(), &user, &observed, &decisions);
             assert_eq!(change.delete_acls.len(), revoked);
         }
     }
 
     #[test]
-    fn never_admitted_resource_revokes_nothing() {
+    fn never_permitted_resource_revokes_nothing() {
         let violation = Violation { rule: Reason::NotGranted, message: String::new() };
-        let admissions = Admissions {
+        let decisions = TenancyDecisions {
             rejected: BTreeMap::from([("1".to_owned(), violation)]),
             foreign: BTreeSet::from(["1".to_owned()]),
-            ..Admissions::default()
+            ..TenancyDecisions::default()
         };
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({})));
-        let stall_reason = |had_access| never_admitted(&user, had_access, &admissions)?.stalled;
+        let stall_reason = |had_access| never_permitted(&user, had_access, &decisions)?.stalled;
         assert_eq!(stall_reason(false), Some(Reason::NotGranted));
         assert_eq!(stall_reason(true), None, "its ACLs are revoked");
     }
 
     #[test]
-    fn tenant_cannot_adopt_user_with_foreign_acls() {
+    fn tenant_cannot_take_over_user_with_foreign_acls() {
         let spec = json!({"clusterRef": {"name": "events", "namespace": "kafka"}});
         let user = |metadata: &Value| {
             let mut resource = (*resource(metadata, &spec)).clone();
@@ -611,7 +612,7 @@ mod tests {
             validate(&Arc::new(resource))
         };
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let admissions = Admissions { grants, ..Admissions::default() };
+        let decisions = TenancyDecisions { grants, ..TenancyDecisions::default() };
         let step_for = |user: &User, topic: &str| {
             let acls = json!({"acls": [{"topics": [topic], "operations": ["Read"]}]});
             let found = validate(&resource(&json!({}), &acls)).acls;
@@ -620,20 +621,20 @@ mod tests {
                 user,
                 false,
                 &ObservedUsers { acls, ..ObservedUsers::default() },
-                &admissions,
+                &decisions,
             )
         };
         // A tenant can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
         assert!(matches!(step_for(&new, "salaries"), Some(UserStep::Stall { .. })));
-        assert_eq!(step_for(&new, "shop.orders"), None, "interrupted adoption should resume");
+        assert_eq!(step_for(&new, "shop.orders"), None, "interrupted takeover should resume");
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });
         for topic in ["salaries", "shop.orders"] {
             assert_eq!(step_for(&user(&leaving), topic), Some(UserStep::Release));
         }
-        let unseen = prevent_takeover(&new, false, &ObservedUsers::default(), &admissions);
+        let unseen = prevent_takeover(&new, false, &ObservedUsers::default(), &decisions);
         assert!(matches!(unseen, Some(UserStep::Wait { .. })), "its ACLs are unknown");
         let local_user = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
         assert_eq!(step_for(&local_user, "salaries"), None);
@@ -653,8 +654,9 @@ mod tests {
             let grants = Grants::from([("shop".to_owned(), grant)]);
             let violation = Violation { rule: Reason::AclPrefix, message: String::new() };
             let violations = BTreeMap::from([("1".to_owned(), violation)]);
-            let admissions = Admissions { rejected: violations, grants, ..Admissions::default() };
-            let change = confine(UserChange::default(), &user, &observed, &admissions);
+            let decisions =
+                TenancyDecisions { rejected: violations, grants, ..TenancyDecisions::default() };
+            let change = confine(UserChange::default(), &user, &observed, &decisions);
             assert_eq!(
                 UserChange { delete_acls: BTreeSet::new(), ..change.clone() },
                 UserChange::default()
@@ -676,8 +678,8 @@ mod tests {
         let user = resource(&json!({"namespace": "shop"}), &spec);
         let last_status = serde_json::from_value(json!({"groups": ["old", "shop.a"]})).unwrap();
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let admissions = Admissions { grants, ..Admissions::default() };
-        let found = admitted(&user, claims(&user, Some(&last_status), true), &admissions);
+        let decisions = TenancyDecisions { grants, ..TenancyDecisions::default() };
+        let found = permitted(&user, claims(&user, Some(&last_status), true), &decisions);
         let found: Vec<_> = found.into_iter().skip(1).map(|it| (it.entity, it.is_wanted)).collect();
         let group = |id: &str| Entity::Group(id.to_owned());
         assert_eq!(found, [(group("old"), false), (group("shop.a"), true)]);

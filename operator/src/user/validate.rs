@@ -52,7 +52,7 @@ pub(super) struct User {
     /// or its OAuth mapping was withdrawn.
     pub is_leaving: bool,
     /// Whether the resource already manages this user.
-    pub is_adopted: bool,
+    pub is_taken_over: bool,
     /// Whether the resource already manages any user or group.
     pub is_known: bool,
 }
@@ -76,7 +76,7 @@ pub(super) fn users(
             User { is_leaving: true, ..empty_user(resource) }
         };
         let owner = owner(&claim.entity);
-        Some(User { name: name.clone(), owner, is_adopted: claim.is_held, is_known, ..user })
+        Some(User { name: name.clone(), owner, is_taken_over: claim.is_held, is_known, ..user })
     };
     let mut users: Vec<User> = claims.iter().filter_map(user).collect();
     let all_leave = users.iter().all(|user| user.is_leaving);
@@ -148,7 +148,7 @@ pub(super) fn is_tenant_oauth(resource: &KafkaUser) -> bool {
 
 /// A user with no credentials, ACLs or quotas.
 fn empty_user(resource: &Arc<KafkaUser>) -> User {
-    let is_adopted = resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER);
+    let is_taken_over = resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER);
     User {
         resource: Arc::clone(resource),
         name: resource.user_name().into_owned(),
@@ -159,8 +159,8 @@ fn empty_user(resource: &Arc<KafkaUser>) -> User {
         obstacle: None,
         owner: None,
         is_leaving: resource.metadata.deletion_timestamp.is_some(),
-        is_adopted,
-        is_known: is_adopted,
+        is_taken_over,
+        is_known: is_taken_over,
     }
 }
 

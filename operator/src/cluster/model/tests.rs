@@ -250,7 +250,7 @@ fn keeps_pod_whose_successor_would_be_rejected() {
 }
 
 #[test]
-fn adopts_claims_and_updates_their_metadata() {
+fn takes_over_claims_and_updates_their_metadata() {
     let mut world = World::new(0);
     let spec = json!({"resources": {"requests": {"storage": "1Gi"}}});
     world.api.put(CLAIMS, json!({"metadata": {"name": CLAIM}, "spec": spec}));

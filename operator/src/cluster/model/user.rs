@@ -240,7 +240,7 @@ impl User {
 
 /// Deletes the KafkaCluster with `--cascade=orphan`.
 pub(super) fn orphan(world: &mut World) {
-    // No precondition can protect an adoption from the deletion of the new owner.
+    // No precondition can protect a takeover from the deletion of the new owner.
     let deletes_claims = world
         .api
         .list(CLUSTERS)

@@ -1,4 +1,4 @@
-//! Decides what owns the PVCs, and adopts those that a user created. No I/O.
+//! Decides what owns the PVCs, and takes over those that a user created. No I/O.
 //!
 //! A StatefulSet is disposable, so it never owns a PVC. With `deleteClaim`, the KafkaCluster does.
 

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn console_admits_only_peers_of_both_listeners() {
+    fn console_allows_only_peers_of_both_listeners() {
         let peers = |target: &Target| {
             let policy = spec_of(target, "NetworkPolicy", "events");
             let mut rules = policy["ingress"].as_array().unwrap().iter();

@@ -151,8 +151,8 @@ fn stateful_set(
     // If the spec is the one that was applied last, the API server caused the difference.
     let templates_differ = claim_templates_differ(set, rendered);
     if !is_last_applied(rendered, live) && templates_differ {
-        // The pods keep running. The next reconciliation recreates the StatefulSet, which adopts
-        // them.
+        // The pods keep running. The next reconciliation recreates the StatefulSet, which takes
+        // them over.
         let (name, uid) = (rendered.name.clone(), set.uid().unwrap_or_default());
         actions.push(KubeAction::Replace { name, uid, successor: rendered.clone() });
         return actions;

@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_address_stops_only_restarts_that_adopt_it() {
+    fn duplicate_address_stops_only_restarts_that_apply_it() {
         let own = "type: sni, host: example.com";
         let shared = "type: sni, host: example.com, advertisedHost: a.example.com";
         assert!(!restarts(own, shared, false));

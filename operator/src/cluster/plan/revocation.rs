@@ -18,7 +18,7 @@ use crate::cluster::target::Target;
 const AUTHENTICATION: [&str; 5] =
     ["ssl.client.auth", "ssl.truststore.", "sasl.", "oauthbearer.", "barnabas.sasl."];
 
-/// Whether a pod still admits clients that its replacement would reject.
+/// Whether a pod still allows clients that its replacement would reject.
 #[must_use]
 pub(crate) fn is_due(target: &Target, observed: &Observed) -> bool {
     target.pools.iter().any(|pool| {

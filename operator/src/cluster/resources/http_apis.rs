@@ -54,7 +54,7 @@ pub(super) fn service_ports(target: &Target) -> impl Iterator<Item = ServicePort
 }
 
 /// The ports that the NetworkPolicy opens to a listener's peers. The console has its own rule.
-pub(super) fn admitted_ports(target: &Target, listener: &Listener) -> Vec<i32> {
+pub(super) fn allowed_ports(target: &Target, listener: &Listener) -> Vec<i32> {
     let apis =
         target.served_apis().filter(|(api, it)| api.console.is_none() && it.name == listener.name);
     let ports = apis.map(|(api, _)| api.kind.port).filter(|it| !target.closed_ports.contains(it));

@@ -1,5 +1,5 @@
-//! The brokers' NetworkPolicy. Client listeners admit the peers in the spec, and internal listeners
-//! admit the nodes and the operator.
+//! The brokers' NetworkPolicy. Client listeners allow the peers in the spec, and internal listeners
+//! allow the nodes and the operator.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::http_apis::admitted_ports;
+use super::http_apis::allowed_ports;
 use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::target::Target;
@@ -24,14 +24,14 @@ pub(super) fn build(target: &Target) -> NetworkPolicy {
     let brokers = own_pods(target);
     let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
         target.listeners.iter().partition(|listener| listener.network_policy.is_empty());
-    let open: Vec<i32> = open.into_iter().flat_map(|it| admitted_ports(target, it)).collect();
+    let open: Vec<i32> = open.into_iter().flat_map(|it| allowed_ports(target, it)).collect();
     // A rule without ports would match all ports.
     let mut rules: Vec<_> = (!open.is_empty()).then(|| rule(&open, None)).into_iter().collect();
     // The operator probes the listeners of a canary.
     let probes = matches!(target.gate, RolloutGate::Canary(_));
     let prober = (probes && target.operator_namespace.is_some()).then(|| operator(target));
     let peers = |listener| clients(listener).into_iter().chain(prober.clone()).collect();
-    rules.extend(limited.into_iter().map(|it| rule(&admitted_ports(target, it), Some(peers(it)))));
+    rules.extend(limited.into_iter().map(|it| rule(&allowed_ports(target, it), Some(peers(it)))));
     rules.extend(console_rule(target));
     rules.extend([
         rule(&[HTTP_PORT], Some(vec![any_pod()])),
@@ -69,7 +69,7 @@ fn beside_strimzi(target: &Target) -> NetworkPolicy {
     }
 }
 
-/// The peers that all of the console's listeners admit, since the port accepts the credentials of
+/// The peers that all of the console's listeners allow, since the port accepts the credentials of
 /// each. `None` if no listener restricts them.
 pub(crate) fn console_peers(target: &Target) -> Option<Vec<NetworkPolicyPeer>> {
     let (api, _) = target.served_apis().find(|(api, _)| api.console.is_some())?;
@@ -84,7 +84,7 @@ pub(crate) fn console_peers(target: &Target) -> Option<Vec<NetworkPolicyPeer>> {
 fn console_rule(target: &Target) -> Option<NetworkPolicyIngressRule> {
     let (api, _) = target.served_apis().find(|(api, _)| api.console.is_some())?;
     let peers = console_peers(target);
-    // An empty list would admit all sources.
+    // An empty list would allow all sources.
     let is_closed =
         peers.as_ref().is_some_and(Vec::is_empty) || target.closed_ports.contains(&api.kind.port);
     (!is_closed).then(|| rule(&[api.kind.port], peers))

@@ -305,7 +305,7 @@ fn fingerprint_changes_only_with_pod_template() {
 }
 
 #[test]
-fn listener_admits_only_listed_peers() {
+fn listener_allows_only_listed_peers() {
     let sources = |peers: &[&str]| {
         let peers: Vec<String> = peers.iter().map(|&peer| peer.to_owned()).collect();
         let rendered = build(&cluster(|raw| raw.spec.listeners[0].network_policy = peers));
@@ -336,7 +336,7 @@ fn denies_internal_ports_to_other_namespaces() {
 }
 
 #[test]
-fn admits_operator_by_label_if_namespace_is_unknown() {
+fn allows_operator_by_label_if_namespace_is_unknown() {
     let mut target = three_node_cluster();
     target.operator_namespace = None;
     let rendered = build(&target);

@@ -153,7 +153,7 @@ fn reports_cause_and_changed_fields_without_values() {
 }
 
 #[test]
-fn network_policy_admits_operator_to_restricted_listener_only_for_canary() {
+fn network_policy_allows_operator_to_restricted_listener_only_for_canary() {
     let mut target = cluster(|raw| raw.spec.listeners[0].network_policy = vec!["shop".to_owned()]);
     let mut admits = |gate, namespace: Option<&str>| {
         (target.gate, target.operator_namespace) = (gate, namespace.map(str::to_owned));

@@ -34,7 +34,7 @@ pub(crate) fn open_to(target: &Target, listener: &Listener) -> String {
     }
 }
 
-/// The sources that the operator's NetworkPolicy admits.
+/// The sources that the operator's NetworkPolicy allows.
 #[must_use]
 pub(crate) fn reachable_from(target: &Target, listener: &Listener) -> String {
     if !target.network_policy {

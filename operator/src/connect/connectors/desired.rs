@@ -42,7 +42,7 @@ pub(super) struct Desired {
     pub name: String,
     /// `KIND/NAME` of the resource.
     pub owner: String,
-    pub may_adopt: bool,
+    pub may_take_over: bool,
     pub config: Result<Template, Problem>,
     pub state: TargetState,
     pub auto_restart: bool,
@@ -87,7 +87,7 @@ impl Desired {
         Self {
             name,
             owner: format!("{}/{}", K::kind(&()), resource.name_any()),
-            may_adopt: resource.annotations().get(ADOPT).is_some_and(|value| value == "true"),
+            may_take_over: resource.annotations().get(ADOPT).is_some_and(|value| value == "true"),
             config: Ok(Template::new()),
             state: TargetState::Running,
             auto_restart: true,
@@ -150,18 +150,19 @@ pub(super) fn of_connector(connector: &KafkaConnector, runtime: &Runtime) -> Des
     desired
 }
 
-/// Rejects the adoption of a sink that would get the default group, and so start over.
+/// Rejects the takeover of a sink that would get the default group, and so start over.
 pub(super) fn keep_group(
     desired: &Desired,
     config: Config,
     live: &Connector,
     runtime: &Runtime,
 ) -> Result<Config, Problem> {
-    let is_adoption = desired.may_adopt && live.type_ == "sink" && !live.config.contains_key(OWNER);
+    let is_takeover =
+        desired.may_take_over && live.type_ == "sink" && !live.config.contains_key(OWNER);
     let current = live.config.get(GROUP_ID).cloned();
     let current = current.unwrap_or_else(|| format!("connect-{}", desired.name));
     let default = default_group(&desired.name, runtime);
-    if is_adoption && config.get(GROUP_ID) == Some(&default) && current != default {
+    if is_takeover && config.get(GROUP_ID) == Some(&default) && current != default {
         let message = format!("set it to {current}, or the adopted sink reads all records again");
         Problem::check(vec![config_error(GROUP_ID, Redactor::default().line(&message))])?;
     }

@@ -64,7 +64,7 @@ impl Step {
 /// that was removed through the REST API.
 pub(super) fn may_manage(desired: &Desired, live: &Connector, was_managed: bool) -> bool {
     let marker = live.config.get(OWNER).and_then(|marker| marker.splitn(3, '/').nth(2));
-    was_managed || desired.may_adopt || marker == Some(desired.owner.as_str())
+    was_managed || desired.may_take_over || marker == Some(desired.owner.as_str())
 }
 
 /// Whether the connector or one of its tasks has failed.

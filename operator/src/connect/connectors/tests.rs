@@ -145,7 +145,7 @@ async fn restarts_failed_task_with_backoff_across_operator_restarts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn leaves_foreign_connectors_alone_until_adopted() {
+async fn leaves_foreign_connectors_alone_until_taken_over() {
     let mut world = World::new();
     let config = [("barnabas.owner".to_owned(), "shop/other/KafkaConnector/z".to_owned())].into();
     let foreign = Stored { config, state: "PAUSED".into(), failure: None, starts: 1 };
@@ -167,7 +167,7 @@ async fn leaves_foreign_connectors_alone_until_adopted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keeps_group_of_adopted_sink() {
+async fn keeps_group_of_sink_after_takeover() {
     let mut world = World::new();
     let config = [("connector.class".to_owned(), "FileSink".to_owned())].into();
     let foreign = Stored { config, state: "RUNNING".into(), failure: None, starts: 1 };

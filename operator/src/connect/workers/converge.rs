@@ -1,4 +1,4 @@
-//! Applies an admitted KafkaConnect: its user, topics, Secrets and workload objects.
+//! Applies a permitted KafkaConnect: its user, topics, Secrets and workload objects.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ use crate::reason::Reason;
 use crate::tenant::Grant;
 use crate::view::ClusterView;
 
-/// An admitted KafkaConnect.
+/// A permitted KafkaConnect.
 pub(super) struct Target<'a> {
     pub pods: Pods<'a>,
     pub cluster: (&'a ClusterKey, &'a ClusterView),

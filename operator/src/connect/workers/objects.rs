@@ -106,7 +106,7 @@ pub(super) fn disruption_budget(parent: &Parent, names: &ConnectNames) -> PodDis
     }
 }
 
-/// Admits only the workers and the operator. The operator's pods are selected in any namespace if
+/// Allows only the workers and the operator. The operator's pods are selected in any namespace if
 /// its own is unknown. The metrics port is open to all.
 pub(super) fn network_policy(parent: &Parent, pods: &Pods<'_>) -> NetworkPolicy {
     let (names, operator_namespace) = (pods.names, pods.defaults.operator_namespace.as_deref());

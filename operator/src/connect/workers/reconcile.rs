@@ -1,4 +1,4 @@
-//! One reconciliation of a KafkaConnect: admit, converge, observe, roll and report.
+//! One reconciliation of a KafkaConnect: check, converge, observe, roll and report.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -185,9 +185,9 @@ impl<'a> Workers<'a> {
             running: found.as_ref().map_or(0, replicas),
             default_image: &self.context.defaults.image,
         };
-        let admitted = tenancy::admit(&request, &scope);
-        let storage = admitted.clone().ok().or_else(|| tenancy::chosen_storage(connect));
-        let converged = match admitted {
+        let permitted = tenancy::check_tenancy(&request, &scope);
+        let storage = permitted.clone().ok().or_else(|| tenancy::chosen_storage(connect));
+        let converged = match permitted {
             Ok(storage) => {
                 Box::pin(self.apply(connect, &scope, &storage, found.as_ref(), now)).await
             }

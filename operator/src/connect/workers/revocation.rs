@@ -20,7 +20,7 @@ use crate::k8s::apply::merge_patch;
 use crate::k8s::ownership::MANAGED;
 
 /// Annotation of the StatefulSet: `NAMESPACE/NAME` of the KafkaCluster. Orphaned workers must not
-/// be adopted by a KafkaConnect of another cluster, to which another grant or none applies.
+/// be taken over by a KafkaConnect of another cluster, to which another grant or none applies.
 pub(super) const CLUSTER: &str = "kafka.barnabas.dev/connect-cluster";
 /// Pod annotation with the [`Needs`]. The pod's spec does not tell them, because admission webhooks
 /// add containers and rewrite images.

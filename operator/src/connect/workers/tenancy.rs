@@ -14,7 +14,7 @@ use crate::connect::runtime::AccessScope;
 use crate::reason::Reason;
 use crate::tenant::{Grant, PrefixScope, Violation, name_list};
 
-/// A KafkaConnect with what its admission depends on.
+/// A KafkaConnect with what its tenancy check depends on.
 pub(super) struct Request<'a> {
     pub connect: &'a KafkaConnect,
     /// The other KafkaConnects in the namespace.
@@ -25,7 +25,10 @@ pub(super) struct Request<'a> {
 }
 
 /// Checks a KafkaConnect against its namespace's grant, and returns its group and topics.
-pub(super) fn admit(request: &Request<'_>, scope: &AccessScope) -> Result<ConnectStorage, Health> {
+pub(super) fn check_tenancy(
+    request: &Request<'_>,
+    scope: &AccessScope,
+) -> Result<ConnectStorage, Health> {
     let connect = request.connect;
     if matches!(scope, AccessScope::Owner) {
         return Ok(chosen_storage(connect).unwrap_or_else(|| derived_storage(connect, "", "")));

@@ -26,9 +26,9 @@ pub(crate) fn resource(spec: &Value) -> Arc<KafkaTopic> {
     )
 }
 
-/// An adopted topic.
+/// A topic that was taken over.
 fn topic(spec: &Value) -> Topic {
-    Topic { adopted: Some(Uuid([7; 16]).to_string()), ..validate(&resource(spec)) }
+    Topic { taken_over_id: Some(Uuid([7; 16]).to_string()), ..validate(&resource(spec)) }
 }
 
 /// Three brokers in three racks, and a topic with one replica of each partition.
@@ -105,7 +105,7 @@ fn reverts_config_drift_and_adds_partitions() {
 }
 
 #[test]
-fn adopts_topic_only_if_spec_lists_all_configs() {
+fn takes_over_topic_only_if_spec_lists_all_configs() {
     let new = validate(&resource(&spec()));
     let found =
         observed(2, &[("retention.ms", "-1"), ("segment.ms", "9"), (THROTTLED_REPLICAS[0], "*")]);
@@ -118,8 +118,8 @@ fn adopts_topic_only_if_spec_lists_all_configs() {
         panic!()
     };
     assert_eq!(configs, BTreeMap::from([("retention.ms".to_owned(), Some("1000".to_owned()))]));
-    // A different topic with the same name must be adopted again.
-    let other = Topic { adopted: Some(Uuid([8; 16]).to_string()), ..new };
+    // A different topic with the same name must be taken over again.
+    let other = Topic { taken_over_id: Some(Uuid([8; 16]).to_string()), ..new };
     assert!(matches!(plan(&other, &found), TopicStep::Stall { .. }));
 }
 
@@ -432,7 +432,7 @@ fn only_deletion_policy_delete_deletes() {
     let found = observed(3, &[]);
     let with_policy = |policy: &str| {
         let topic = deleted(&json!({"deletionPolicy": policy}));
-        Topic { adopted: Some(Uuid([7; 16]).to_string()), ..topic }
+        Topic { taken_over_id: Some(Uuid([7; 16]).to_string()), ..topic }
     };
     assert_eq!(plan(&with_policy("Retain"), &found), TopicStep::Release);
     assert_eq!(plan(&with_policy("Delete"), &found), TopicStep::Delete(Uuid([7; 16])));
@@ -440,7 +440,7 @@ fn only_deletion_policy_delete_deletes() {
 }
 
 #[test]
-fn retains_unadopted_topic_on_deletion() {
+fn retains_topic_on_deletion_before_takeover() {
     let matching = observed(3, &[("retention.ms", "1000")]);
     let planned = |change: Value, observed: &ObservedTopics| plan(&deleted(&change), observed);
     // Created by an operator that exited before writing the status.
@@ -488,7 +488,7 @@ fn finalizer_is_set_only_if_topic_must_be_deleted() {
     let ours = || json!(["kafka.barnabas.dev/topic"]);
     assert_eq!(change("Retain", json!([]), true), None);
     assert_eq!(change("Delete", json!([]), true), Some(true));
-    assert_eq!(change("Delete", json!([]), false), None, "the topic is not adopted");
+    assert_eq!(change("Delete", json!([]), false), None, "the topic is not taken over");
     assert_eq!(change("Delete", ours(), true), None);
     assert_eq!(change("Delete", ours(), false), None, "creation may be pending");
     assert_eq!(change("Retain", ours(), true), Some(false));
@@ -578,14 +578,14 @@ fn stalls_spec_that_changes_what_link_has_copied() {
 fn leaves_copied_config_alone_if_spec_omits_it() {
     for access in [TopicAccess::Mirroring, TopicAccess::Sealing, TopicAccess::Released] {
         let mut found = copied(access, &[("retention.ms", "1000"), ("segment.ms", "5")]);
-        let (new, adopted) = (validate(&resource(&spec())), topic(&spec()));
+        let (new, managed) = (validate(&resource(&spec())), topic(&spec()));
         assert_eq!(plan(&new, &found), TopicStep::Nothing);
-        assert_eq!(plan(&adopted, &found), TopicStep::Nothing);
+        assert_eq!(plan(&managed, &found), TopicStep::Nothing);
 
         let configs = found.configs.get_mut("orders").unwrap().as_mut().unwrap();
         configs.insert("flush.ms".to_owned(), "9".to_owned());
         assert!(matches!(plan(&new, &found), TopicStep::Stall { .. }));
-        let TopicStep::Change { configs, .. } = plan(&adopted, &found) else { panic!() };
+        let TopicStep::Change { configs, .. } = plan(&managed, &found) else { panic!() };
         assert_eq!(configs, ConfigChange::from([("flush.ms".to_owned(), None)]));
     }
 }

@@ -163,7 +163,7 @@ async fn ignores_resource_recreated_for_another_cluster() {
 }
 
 #[tokio::test]
-async fn admission_checks_the_reconciled_generation() {
+async fn tenancy_check_uses_reconciled_generation() {
     let foreign = |generation: i64| {
         let mut foreign = topic("a", &json!({}));
         foreign.metadata.namespace = Some("shop".to_owned());

@@ -29,7 +29,7 @@ fn topic_in_sync_is_ready() {
 }
 
 #[test]
-fn keeps_topic_id_after_adoption() {
+fn keeps_topic_id_after_takeover() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let observed = observed(3, &[("retention.ms", "-1")]);
     let id = |topic: &Topic, step: &TopicStep| {
@@ -37,14 +37,14 @@ fn keeps_topic_id_after_adoption() {
     };
     let stalled = plan(&topic, &observed);
     assert_eq!(id(&topic, &stalled), None);
-    let adopted = id(&topic, &TopicStep::Nothing);
-    assert!(adopted.is_some());
-    topic.adopted.clone_from(&adopted);
-    assert_eq!(id(&topic, &stalled), adopted);
+    let taken_over_id = id(&topic, &TopicStep::Nothing);
+    assert!(taken_over_id.is_some());
+    topic.taken_over_id.clone_from(&taken_over_id);
+    assert_eq!(id(&topic, &stalled), taken_over_id);
     // A broker with stale metadata.
     let unknown =
         status(&topic, &ObservedTopics::default(), &TopicStep::Nothing, Timestamp::UNIX_EPOCH);
-    assert_eq!(unknown.topic_id, adopted);
+    assert_eq!(unknown.topic_id, taken_over_id);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn unobserved_topic_keeps_readiness() {
         status.conditions.iter().map(|c| format!("{}={}", c.type_, c.status)).collect::<Vec<_>>()
     };
     assert_eq!(reported(&topic), ["Ready=False", "Reconciling=True"]);
-    topic.adopted.clone_from(&ready.topic_id);
+    topic.taken_over_id.clone_from(&ready.topic_id);
     Arc::make_mut(&mut topic.resource).status = Some(ready);
     assert_eq!(reported(&topic), ["Ready=True", "Reconciling=True"]);
     // The new generation was not applied.

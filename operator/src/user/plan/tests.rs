@@ -27,7 +27,7 @@ fn user(spec: &Value) -> User {
     validate(&resource(&json!({}), spec))
 }
 
-fn adopted(spec: &Value) -> User {
+fn taken_over(spec: &Value) -> User {
     validate(&resource(&json!({"finalizers": [FINALIZER]}), spec))
 }
 
@@ -69,7 +69,7 @@ fn changed(step: UserStep) -> UserChange {
 #[test]
 fn unenforceable_deny_range_withholds_grants_but_not_revocations() {
     let with = |topic: &str, host: &str| {
-        adopted(&json!({"acls": [
+        taken_over(&json!({"acls": [
             {"topics": [topic], "operations": ["Read"]},
             {"topics": ["*"], "operations": ["Read"], "permission": "Deny", "host": host},
         ]}))
@@ -105,12 +105,12 @@ fn new_user_converges_in_one_step() {
     assert!(change.delete_acls.is_empty() && change.dropped.is_empty());
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), Some(1000.0))]);
     assert_eq!(change.quotas, quotas);
-    assert_eq!(plan(&adopted(&spec), &converged(&user), Some(PASSWORD)), UserStep::Nothing);
+    assert_eq!(plan(&taken_over(&spec), &converged(&user), Some(PASSWORD)), UserStep::Nothing);
 }
 
 #[test]
 fn reverts_drift() {
-    let user = adopted(&json!({"acls": acls()}));
+    let user = taken_over(&json!({"acls": acls()}));
     let mut observed = converged(&user);
     let foreign = AclEntry { operation: 6, ..user.acls.first().unwrap().clone() };
     let lost = user.acls.last().unwrap().clone();
@@ -136,7 +136,7 @@ fn reverts_drift() {
 
 #[test]
 fn ignores_unmanaged_users() {
-    let user = adopted(&json!({"acls": acls()}));
+    let user = taken_over(&json!({"acls": acls()}));
     let mut observed = converged(&user);
     let others = observed.acls.as_ref().unwrap()["app"].clone();
     observed.acls.as_mut().unwrap().insert("other".to_owned(), others);
@@ -206,7 +206,7 @@ fn reconciles_and_releases_group_configs() {
 }
 
 #[test]
-fn adopts_existing_user_only_if_lossless() {
+fn takes_over_existing_user_only_if_lossless() {
     let reason =
         |user: &User, observed: &ObservedUsers, password| match plan(user, observed, password) {
             UserStep::Stall { reason, message } => (reason.to_string(), message),
@@ -237,7 +237,7 @@ fn deletion_revokes_everything() {
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), None)]);
     assert_eq!(change.quotas, quotas);
     assert_eq!(plan(&leaving(&[FINALIZER]), &empty(), None), UserStep::Release);
-    // The resource never adopted the user.
+    // The resource never took over the user.
     assert_eq!(plan(&leaving(&["other"]), &observed, None), UserStep::Release);
 }
 
@@ -262,7 +262,7 @@ fn waits_for_controller_authorizer() {
 
 #[test]
 fn mechanism_change_replaces_credential() {
-    let user = adopted(&json!({"authentication": {"type": "scram-sha-256"}}));
+    let user = taken_over(&json!({"authentication": {"type": "scram-sha-256"}}));
     let change = changed(plan(&user, &converged(&user), Some(PASSWORD)));
     assert_eq!(change.password, Some(ScramMechanism::Sha256));
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
@@ -270,7 +270,7 @@ fn mechanism_change_replaces_credential() {
 
 #[test]
 fn previous_password_stays_until_overlap_ends() {
-    let user = adopted(&json!({}));
+    let user = taken_over(&json!({}));
     let new = ExpectedPassword { iterations: 4500, is_swapped: true, last: Some(5000), ..PASSWORD };
     let mut observed = converged(&user);
     let change = changed(plan(&user, &observed, Some(new)));

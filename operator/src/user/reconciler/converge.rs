@@ -28,10 +28,10 @@ use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::ApiError;
 use crate::reason::Reason;
-use crate::tenant::Admissions;
+use crate::tenant::TenancyDecisions;
 use crate::user::ownership::{self, Entity};
 use crate::user::password_update::{password_updates, publish_secrets};
-use crate::user::{FINALIZER, adoption, client_config, groups, secrets, status, tenancy, validate};
+use crate::user::{FINALIZER, client_config, groups, secrets, status, takeover, tenancy, validate};
 use crate::view::ClusterView;
 
 /// Planned steps by Kafka user name.
@@ -44,19 +44,19 @@ impl UserReconciler {
     pub(super) async fn converge(
         &mut self,
         users: &[User],
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         loaded: kube::Result<()>,
         full: bool,
         hold: Option<String>,
     ) -> Result<Vec<UserReport>, ReconcileError> {
         let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
         for user in users {
-            let is_owned = self.excluded(user, admissions).is_none();
+            let is_owned = self.excluded(user, decisions).is_none();
             let is_managed = user.owner.is_none() && self.holds(user);
             watched.extend((is_owned || is_managed).then_some(user));
             managed.extend(is_managed.then_some(user));
             granted.extend(
-                (is_owned && tenancy::rejection(user, admissions).is_none()).then_some(user),
+                (is_owned && tenancy::rejection(user, decisions).is_none()).then_some(user),
             );
         }
         let cluster = self.context.cluster(&self.key).ok_or(ReconcileError::TrustNotLoaded)?;
@@ -65,7 +65,7 @@ impl UserReconciler {
         let observed = observe(&self.admin, &watched).await?;
         let held: BTreeSet<String> = managed.iter().map(|user| user.name.clone()).collect();
         let prepared = match loaded {
-            Ok(()) => self.prepare(&granted, &observed, admissions, cluster_info, full).await,
+            Ok(()) => self.prepare(&granted, &observed, decisions, cluster_info, full).await,
             Err(error) => Err(ReconcileError::Kube(error)),
         };
         match &prepared {
@@ -73,7 +73,7 @@ impl UserReconciler {
             Err(ReconcileError::Kube(_)) => {}
             Err(_) => managed.clear(),
         }
-        let (restricted, is_revoked) = self.restrict(&managed, &observed, admissions).await?;
+        let (restricted, is_revoked) = self.restrict(&managed, &observed, decisions).await?;
         let mut hold = hold.filter(|_| is_revoked);
         if matches!(prepared, Err(ReconcileError::Kube(_))) {
             self.context.connections.confirm_revocations(&self.key, hold.take());
@@ -94,7 +94,7 @@ impl UserReconciler {
                 _ => {}
             }
         }
-        let reports = self.reports(users, &steps, &restricted, &observed, admissions, &cluster);
+        let reports = self.reports(users, &steps, &restricted, &observed, decisions, &cluster);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
     }
@@ -121,13 +121,13 @@ impl UserReconciler {
     }
 
     /// The health of a user that its resource may not change, such as one that another owns.
-    fn excluded(&self, user: &User, admissions: &Admissions) -> Option<Health> {
+    fn excluded(&self, user: &User, decisions: &TenancyDecisions) -> Option<Health> {
         let uid = user.resource.uid().unwrap_or_default();
-        let unknown = admissions.unknown(&uid).filter(|_| !user.is_leaving);
-        let never_admitted =
-            || tenancy::never_admitted(user, self.had_access(&user.resource), admissions);
+        let unknown = decisions.unknown(&uid).filter(|_| !user.is_leaving);
+        let never_permitted =
+            || tenancy::never_permitted(user, self.had_access(&user.resource), decisions);
         unknown
-            .or_else(never_admitted)
+            .or_else(never_permitted)
             .or_else(|| user.owner.as_ref().map(|owner| conflict_health(user, owner)))
     }
 
@@ -137,7 +137,7 @@ impl UserReconciler {
         &mut self,
         users: &[&User],
         observed: &ObservedUsers,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         cluster_info: ClusterInfo<'_>,
         full: bool,
     ) -> Result<(Steps, BTreeMap<String, CachedSecret>, Credentials), ReconcileError> {
@@ -149,7 +149,7 @@ impl UserReconciler {
         let mut steps = self.plan(users, observed, &prepared, cluster_info.cluster);
         for user in users {
             let is_stalled = matches!(steps.get(&user.name), Some(UserStep::Stall { .. }));
-            let step = tenancy::prevent_takeover(user, self.holds(user), observed, admissions);
+            let step = tenancy::prevent_takeover(user, self.holds(user), observed, decisions);
             if let Some(step) =
                 step.filter(|it| !is_stalled || !matches!(it, UserStep::Wait { .. }))
             {
@@ -157,7 +157,7 @@ impl UserReconciler {
             }
         }
         let credentials = compute(password_updates(&prepared, &steps));
-        self.adopt(users, &mut steps).await?;
+        self.take_over(users, &mut steps).await?;
         self.record_in_status(users, observed, &mut steps).await?;
         for user in users {
             if !user.is_leaving && applies_spec(steps.get(&user.name)) {
@@ -181,7 +181,7 @@ impl UserReconciler {
         &self,
         users: &[&User],
         observed: &ObservedUsers,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
     ) -> Result<(BTreeSet<String>, bool), ReconcileError> {
         let mut reads = Vec::new();
         for user in self.sample_passwords(users, observed) {
@@ -194,7 +194,7 @@ impl UserReconciler {
         for user in users {
             let valid = valid.get(&user.name).and_then(Option::as_deref);
             let change = restriction(user, observed, valid);
-            let change = tenancy::confine(change, user, observed, admissions);
+            let change = tenancy::confine(change, user, observed, decisions);
             steps.insert(user.name.clone(), UserStep::Change(change));
         }
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
@@ -222,18 +222,18 @@ impl UserReconciler {
         steps: &Steps,
         restricted: &BTreeSet<String>,
         observed: &ObservedUsers,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         cluster: &ClusterView,
     ) -> Vec<UserReport> {
         let now = Timestamp::now();
         let open = cluster.open_listener();
         let report = |user: &User| {
-            let rejection = tenancy::rejection(user, admissions);
+            let rejection = tenancy::rejection(user, decisions);
             // A status that is not `Stalled` would exempt a rejected spec from the limits.
-            let excluded = self.excluded(user, admissions);
+            let excluded = self.excluded(user, decisions);
             if let Some(health) = excluded.filter(|it| it.stalled.is_some() || rejection.is_none())
             {
-                let keeps_status = admissions.keeps_status(&*user.resource, user.is_known);
+                let keeps_status = decisions.keeps_status(&*user.resource, user.is_known);
                 return (!keeps_status).then(|| UserReport::excluded(user, &health, now));
             }
             let step = rejection.or_else(|| steps.get(&user.name).cloned());
@@ -250,7 +250,7 @@ impl UserReconciler {
             let mut report =
                 UserReport::after(user, &step, observed, open, self.secrets.expires(user), now);
             if report.release
-                && let Some(health) = tenancy::withdrawal(&user.resource, admissions)
+                && let Some(health) = tenancy::withdrawal(&user.resource, decisions)
             {
                 report.status = status::with_health(user, &health, now);
             }
@@ -270,9 +270,9 @@ impl UserReconciler {
         cluster: &ClusterView,
     ) -> BTreeMap<String, UserStep> {
         let step = |user: &User| {
-            let unadopted =
-                self.is_unproven(user).then(|| User { is_adopted: false, ..user.clone() });
-            let user = unadopted.as_ref().unwrap_or(user);
+            let as_new =
+                self.is_unproven(user).then(|| User { is_taken_over: false, ..user.clone() });
+            let user = as_new.as_ref().unwrap_or(user);
             let authentication = &user.resource.spec.authentication;
             match (
                 client_config::listener(cluster, authentication.into()),
@@ -294,14 +294,14 @@ impl UserReconciler {
 
     /// Adds the finalizer to resources before their users get access, so that a deletion waits for
     /// the revocation.
-    async fn adopt(
+    async fn take_over(
         &self,
         users: &[&User],
         steps: &mut BTreeMap<String, UserStep>,
     ) -> kube::Result<()> {
-        let adopts =
+        let takes_over =
             |user: &&User| applies_spec(steps.get(&user.name)) && !has_finalizer(&user.resource);
-        let due: Vec<&User> = users.iter().copied().filter(adopts).collect();
+        let due: Vec<&User> = users.iter().copied().filter(takes_over).collect();
         let writes = first_per_resource(&due).into_iter().map(|user| {
             let resource = Arc::clone(&user.resource);
             let api = self.context.api_of(&resource);
@@ -347,7 +347,7 @@ impl UserReconciler {
             let uid = user.resource.uid().unwrap_or_default();
             let (_, entities) =
                 all.entry(uid).or_insert_with(|| (Arc::clone(&user.resource), BTreeSet::new()));
-            if grants_access || (user.is_adopted && !self.is_unproven(user)) {
+            if grants_access || (user.is_taken_over && !self.is_unproven(user)) {
                 entities.insert(Entity::User(user.name.clone()));
             }
             if grants_access {
@@ -448,7 +448,7 @@ fn owner_changes(
 ) -> Vec<(String, Option<String>)> {
     let change = |user: &&User| {
         let (is_held, step) = (held.contains(&user.name), steps.get(&user.name));
-        Some((user.name.clone(), adoption::owner_change(user, is_held, step, observed)?))
+        Some((user.name.clone(), takeover::owner_change(user, is_held, step, observed)?))
     };
     users.iter().filter_map(change).collect()
 }

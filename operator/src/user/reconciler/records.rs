@@ -20,7 +20,7 @@ use crate::failure::ReconcileError;
 use crate::k8s::api_server::is_retriable;
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
-use crate::tenant::{Admissions, Warning, warn};
+use crate::tenant::{TenancyDecisions, Warning, warn};
 use crate::user::ownership::{self, Claimant, Entity};
 
 /// Maximum number of deletions confirmed per reconciliation.
@@ -42,18 +42,18 @@ impl UserReconciler {
 
     /// Whether a resource manages its user. After a restore from a backup, the finalizer is the
     /// only evidence.
-    pub(super) fn is_adopted(&self, resource: &KafkaUser) -> bool {
+    pub(super) fn is_taken_over(&self, resource: &KafkaUser) -> bool {
         has_finalizer(resource) || self.had_access(resource)
     }
 
     /// Whether the operator has granted this user to its resource.
     pub(super) fn holds(&self, user: &User) -> bool {
-        user.is_adopted && self.had_access(&user.resource)
+        user.is_taken_over && self.had_access(&user.resource)
     }
 
-    /// Whether only a tenant's finalizer, which it can write itself, shows the user as adopted.
+    /// Whether only a tenant's finalizer, which it can write itself, shows the user as taken over.
     pub(super) fn is_unproven(&self, user: &User) -> bool {
-        user.is_adopted && user.resource.is_cross_namespace() && !self.had_access(&user.resource)
+        user.is_taken_over && user.resource.is_cross_namespace() && !self.had_access(&user.resource)
     }
 
     /// Makes a tenant's live resource count as new once it has released its last user. Otherwise
@@ -240,7 +240,7 @@ impl UserReconciler {
     pub(super) async fn report_without_cluster(
         &mut self,
         users: &[User],
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         stopped: Option<Health>,
     ) -> Result<(), ReconcileError> {
         self.ledger.save().await?;
@@ -264,7 +264,7 @@ impl UserReconciler {
             let is_lost = self.had_access(resource) && !self.ledger.is_stored(&uid);
             let blocked = blocked.as_ref().filter(|_| is_lost && is_deleted(resource));
             let report =
-                UserReport::without_kafka(user, admissions, blocked.unwrap_or(&waiting), now);
+                UserReport::without_kafka(user, decisions, blocked.unwrap_or(&waiting), now);
             let release = user.is_leaving && blocked.is_none();
             reports.extend(report.map(|report| UserReport { release, ..report }));
         }

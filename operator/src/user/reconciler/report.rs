@@ -13,7 +13,7 @@ use super::super::step::UserStep;
 use super::super::validate::{User, is_tenant_oauth};
 use crate::condition::{self, Health};
 use crate::reason::Reason;
-use crate::tenant::Admissions;
+use crate::tenant::TenancyDecisions;
 use crate::user::ownership::{Entity, Owner};
 
 /// The result for one user, or merged for all users of a resource.
@@ -74,11 +74,11 @@ impl UserReport {
     /// The report without querying Kafka. `None` keeps the current status.
     pub(super) fn without_kafka(
         user: &User,
-        admissions: &Admissions,
+        decisions: &TenancyDecisions,
         health: &Health,
         now: Timestamp,
     ) -> Option<Self> {
-        let health = admissions.health_without_kafka(&*user.resource, user.is_known, health)?;
+        let health = decisions.health_without_kafka(&*user.resource, user.is_known, health)?;
         Some(Self::new(user, status::with_health(user, &health, now)))
     }
 

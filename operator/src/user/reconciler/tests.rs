@@ -1,9 +1,9 @@
-mod adoption;
 mod broker_tenants;
 mod pacing;
 mod property;
 mod restore;
 mod revocation;
+mod takeover;
 mod world;
 
 use std::collections::BTreeSet;

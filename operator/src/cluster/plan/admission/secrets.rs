@@ -56,7 +56,7 @@ fn can_omit(spec: &Spec, name: &str, observed: &Observed) -> bool {
         && spec.listeners.iter().any(|it| it.name != name && it.authentication.is_some())
 }
 
-/// Keeps password sign-in, unless the console would then admit more peers than the spec allows.
+/// Keeps password sign-in, unless the console would then allow more peers than the spec does.
 fn without_oidc(spec: Spec) -> Spec {
     let Some((settings, oauth)) = spec.console().zip(spec.console_oauth_listener()) else {
         return spec;
@@ -81,7 +81,7 @@ mod tests {
     use crate::cluster::resources::custom_certificates::CertificateError;
 
     #[test]
-    fn keeps_password_sign_in_unless_it_admits_more_peers() {
+    fn keeps_password_sign_in_unless_it_allows_more_peers() {
         for (peers, has_console) in [("[ingress]", true), ("[ingress, shop]", false), ("[]", false)]
         {
             let mut spec = with_console(BOTH).spec;

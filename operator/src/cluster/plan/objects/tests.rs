@@ -411,7 +411,7 @@ fn missing_objects_are_create_only() {
 }
 
 #[test]
-fn adopts_objects_restored_from_backup() {
+fn takes_over_objects_restored_from_backup() {
     let old = cluster(|_| {});
     let mut observed = running(&old);
     for object in observed.objects.values_mut() {

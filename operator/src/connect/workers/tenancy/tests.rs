@@ -14,23 +14,23 @@ fn rejection(
     running: i32,
 ) -> Option<Reason> {
     let request = Request { connect, siblings, running, default_image: "apache/kafka:1" };
-    admit(&request, &tenant()).err().and_then(|health| health.stalled)
+    check_tenancy(&request, &tenant()).err().and_then(|health| health.stalled)
 }
 
 #[test]
 fn derives_names_within_prefix_and_keeps_them() {
     let mut connect = connect(&json!({}));
-    let admitted = |connect: &KafkaConnect, scope: &AccessScope| {
-        admit(&Request { connect, siblings: &[], running: 0, default_image: "" }, scope)
+    let permitted = |connect: &KafkaConnect, scope: &AccessScope| {
+        check_tenancy(&Request { connect, siblings: &[], running: 0, default_image: "" }, scope)
     };
-    assert_eq!(admitted(&connect, &tenant()), Ok(storage()));
-    assert_eq!(admitted(&connect, &AccessScope::Owner).unwrap().group_id, "cdc-connect");
+    assert_eq!(permitted(&connect, &tenant()), Ok(storage()));
+    assert_eq!(permitted(&connect, &AccessScope::Owner).unwrap().group_id, "cdc-connect");
     connect.status = Some(KafkaConnectStatus { storage: Some(storage()), ..Default::default() });
     let wider = grant(&json!({"topicPrefixes": ["a-{namespace}.", "{namespace}."]}));
-    assert_eq!(admitted(&connect, &AccessScope::Tenant(wider)), Ok(storage()));
+    assert_eq!(permitted(&connect, &AccessScope::Tenant(wider)), Ok(storage()));
     for scope in [AccessScope::Denied, AccessScope::Tenant(grant(&json!({"connect": null})))] {
         assert_eq!(
-            admitted(&connect, &scope).unwrap_err().stalled.unwrap(),
+            permitted(&connect, &scope).unwrap_err().stalled.unwrap(),
             Reason::ConnectNotGranted
         );
     }
@@ -79,7 +79,7 @@ fn verdict(template: &Value, rules: &Value) -> Option<Reason> {
     let connect = &connect(&json!({"template": template}));
     let request = Request { connect, siblings: &[], running: 0, default_image: "" };
     let scope = AccessScope::Tenant(grant(&json!({"connect": rules})));
-    admit(&request, &scope).err().and_then(|it| it.stalled)
+    check_tenancy(&request, &scope).err().and_then(|it| it.stalled)
 }
 
 #[test]

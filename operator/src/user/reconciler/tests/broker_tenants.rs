@@ -76,10 +76,10 @@ async fn keeps_acls_while_tenants_cannot_be_read() {
     world.settle().await;
     world.restart();
     world.kafka.state().hides_tenants = true;
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
     world.settle().await;
     assert_eq!(state(&world), (true, true));
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ async fn client_hold_ends_pause_after_slow_resyncs() {
     tokio::spawn(run(Slow::new(key.clone(), Arc::clone(context)), changed));
     sleep(DURATION * 5).await;
     assert_eq!(context.metrics.user_duration.get_sample_count(), 2);
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
     sleep(DURATION * 2).await;
     assert_eq!(context.metrics.user_duration.get_sample_count(), 3);
 }

@@ -82,7 +82,7 @@ async fn revokes_user_deleted_during_operator_downtime() {
         world.set_finalizer(id, false);
         world.delete(id);
     }
-    // A successor that is not admitted does not shield the user.
+    // A successor that is not permitted does not shield the user.
     world.apply(TENANT, &reads(&["salaries"]));
     world.restart();
     world.settle().await;
@@ -141,7 +141,7 @@ pub(super) fn with_password_from(world: &World, namespace: &'static str) -> Valu
 }
 
 #[tokio::test]
-async fn tenant_cannot_adopt_or_delete_unmanaged_user() {
+async fn tenant_cannot_take_over_or_delete_unmanaged_user() {
     for (has_finalizer, is_chosen) in [(true, false), (false, true), (true, true)] {
         let mut world = World::new().await;
         let manual = create_by_hand(&world, "shop.app");
@@ -158,7 +158,7 @@ async fn tenant_cannot_adopt_or_delete_unmanaged_user() {
 }
 
 #[tokio::test]
-async fn restored_tenant_adopts_user_without_ledger() {
+async fn restored_tenant_takes_over_user_without_ledger() {
     let (mut users, mut owners) = (BTreeMap::new(), BTreeMap::new());
     // The later API servers have nothing but the manifests.
     for lacks_owners in [false, false, true] {
@@ -177,7 +177,7 @@ async fn restored_tenant_adopts_user_without_ledger() {
 }
 
 #[tokio::test]
-async fn deletes_unmanaged_user_only_after_adoption() {
+async fn deletes_unmanaged_user_only_after_takeover() {
     let mut world = World::new().await;
     let manual = create_by_hand(&world, "app");
     world.apply(HOME, &json!({"authentication": {"passwordFrom": {"name": "missing"}}}));
@@ -314,7 +314,7 @@ async fn isolates_group_configs_between_namespaces() {
 }
 
 #[tokio::test]
-async fn hands_renamed_user_only_to_admitted_successor() {
+async fn hands_renamed_user_only_to_permitted_successor() {
     for (old, user, topic, is_kept) in [
         (HOME, "app", "shop.b", true),
         (TENANT, "shop.app", "shop.b", true),
@@ -419,7 +419,7 @@ async fn returned() -> World {
     world.delete(HOME);
     world.apply(TENANT, &reads(&["shop.a"]));
     world.restart();
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
     world
 }
 
@@ -429,13 +429,13 @@ fn assert_revoked(world: &World) {
 }
 
 #[tokio::test]
-async fn admits_clients_only_after_revocations() {
+async fn accepts_clients_only_after_revocations() {
     let mut world = returned().await;
     for requests in 0..40 {
         world.restart();
         world.kafka.state().fails_after = Some(requests);
         let _interrupted = world.reconcile(None).await;
-        if world.admits_clients() {
+        if world.accepts_clients() {
             return assert_revoked(&world);
         }
     }
@@ -450,12 +450,12 @@ async fn holds_clients_while_deletions_are_unknown() {
         let mut world = returned().await;
         world.api.set_fault(fault);
         let _failed = world.reconcile(None).await;
-        assert!(!world.admits_clients(), "{fault:?}");
+        assert!(!world.accepts_clients(), "{fault:?}");
     }
 }
 
 #[tokio::test]
-async fn admits_clients_despite_unrelated_failures() {
+async fn accepts_clients_despite_unrelated_failures() {
     for fault in [
         Fault::Kind("secrets", 403),
         Fault::Kind("secrets", 500),
@@ -465,17 +465,17 @@ async fn admits_clients_despite_unrelated_failures() {
         let mut world = returned().await;
         world.api.set_fault(fault);
         let _failed = world.reconcile(None).await;
-        assert!(world.admits_clients(), "{fault:?}");
+        assert!(world.accepts_clients(), "{fault:?}");
         assert_revoked(&world);
     }
 }
 
 #[tokio::test]
-async fn admits_clients_after_resync_without_users() {
+async fn accepts_clients_after_resync_without_users() {
     let mut world = World::new().await;
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
     world.reconcile(Some(HOME)).await.unwrap();
-    assert!(!world.admits_clients());
+    assert!(!world.accepts_clients());
     world.reconcile(None).await.unwrap();
-    assert!(world.admits_clients());
+    assert!(world.accepts_clients());
 }

@@ -128,7 +128,7 @@ impl World {
     }
 
     /// Starts a client hold, and returns whether the worker has ended it.
-    pub(super) fn admits_clients(&self) -> bool {
+    pub(super) fn accepts_clients(&self) -> bool {
         self.worker.context.connections.request_revocations(&self.worker.key, "1")
     }
 

@@ -24,9 +24,9 @@ pub(crate) struct GrantRequest {
     pub is_foreign: bool,
 }
 
-/// Admission decisions for cross-namespace resources, by UID.
+/// The results of the tenancy check of cross-namespace resources, by UID.
 #[derive(Debug, Default)]
-pub(crate) struct Admissions {
+pub(crate) struct TenancyDecisions {
     /// Rejected resources with their violations.
     pub rejected: BTreeMap<String, Violation>,
     /// Resources that name something their namespace does not own. These never affect Kafka.
@@ -41,7 +41,7 @@ pub(crate) struct Admissions {
     pub grants: Grants,
 }
 
-impl Admissions {
+impl TenancyDecisions {
     /// The health of a resource that names something its namespace does not own.
     #[must_use]
     pub(crate) fn foreign(&self, uid: &str) -> Option<Health> {
@@ -58,11 +58,12 @@ impl Admissions {
         self.unknown.contains(uid).then(health)
     }
 
-    /// Whether an adopted resource keeps its status because its grant is unknown. A status for the
-    /// current generation would imply that the spec was admitted: see [`ClaimState::new`].
+    /// Whether a resource keeps its status because it manages something and its grant is unknown. A
+    /// status for the current generation would imply that the spec was permitted: see
+    /// [`ClaimState::new`].
     #[must_use]
-    pub(crate) fn keeps_status<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
-        is_adopted
+    pub(crate) fn keeps_status<K: Resource>(&self, resource: &K, is_taken_over: bool) -> bool {
+        is_taken_over
             && resource.meta().deletion_timestamp.is_none()
             && resource.uid().is_some_and(|uid| self.unknown.contains(&uid))
     }
@@ -73,10 +74,10 @@ impl Admissions {
     pub(crate) fn health_without_kafka<'a, K: Resource>(
         &self,
         resource: &K,
-        is_adopted: bool,
+        is_taken_over: bool,
         health: &'a Health,
     ) -> Option<Cow<'a, Health>> {
-        if self.keeps_status(resource, is_adopted) {
+        if self.keeps_status(resource, is_taken_over) {
             return None;
         }
         let active = resource.meta().deletion_timestamp.is_none();
@@ -85,36 +86,36 @@ impl Admissions {
     }
 }
 
-/// Decides admission for cross-namespace resources. `request` returns a resource's request, `state`
-/// its current allocation, and `unclaimed` a namespace's usage outside any resource.
+/// Checks cross-namespace resources against their grants. `request` returns a resource's request,
+/// `state` its current allocation, and `unclaimed` a namespace's usage outside any resource.
 #[must_use]
-pub(crate) fn admit<K: Resource>(
+pub(crate) fn check_tenancy<K: Resource>(
     resources: &[Arc<K>],
     cluster: &ClusterKey,
     grants: Grants,
     request: impl Fn(&K, &Grant) -> GrantRequest,
     state: impl Fn(&K) -> ClaimState,
     unclaimed: impl Fn(&Grant) -> Amounts,
-) -> Admissions {
+) -> TenancyDecisions {
     let mut by_age: Vec<&Arc<K>> = resources.iter().collect();
     by_age.sort_by_key(|resource| (resource.creation_timestamp(), resource.name_any()));
-    let mut admissions = Admissions::default();
+    let mut decisions = TenancyDecisions::default();
     let mut claims: BTreeMap<String, (&Grant, Vec<Claim>)> = BTreeMap::new();
     for resource in by_age {
         let uid = resource.uid().unwrap_or_default();
         let namespace = resource.namespace().unwrap_or_default();
         let Some(grant) = grants.get(&namespace) else {
-            admissions.unknown.insert(uid);
+            decisions.unknown.insert(uid);
             continue;
         };
         let Some(grant) = grant else {
-            admissions.foreign.insert(uid.clone());
-            admissions.rejected.insert(uid, not_granted(&namespace, cluster));
+            decisions.foreign.insert(uid.clone());
+            decisions.rejected.insert(uid, not_granted(&namespace, cluster));
             continue;
         };
         let GrantRequest { amounts, violations, is_foreign } = request(&**resource, grant);
         let state = if is_foreign {
-            admissions.foreign.insert(uid.clone());
+            decisions.foreign.insert(uid.clone());
             // A rejected new claim is not charged.
             ClaimState::New
         } else if resource.meta().deletion_timestamp.is_some() {
@@ -128,11 +129,11 @@ pub(crate) fn admit<K: Resource>(
     }
     for (namespace, (grant, claims)) in claims {
         let (used, rejected) = check_limits(&grant.limits(), unclaimed(grant), &claims);
-        admissions.rejected.extend(rejected);
-        admissions.used.insert((grant.tenant.name_any(), namespace), used);
+        decisions.rejected.extend(rejected);
+        decisions.used.insert((grant.tenant.name_any(), namespace), used);
     }
-    admissions.grants = grants;
-    admissions
+    decisions.grants = grants;
+    decisions
 }
 
 fn not_granted(namespace: &str, key: &ClusterKey) -> Violation {
@@ -182,37 +183,43 @@ mod tests {
             GrantRequest { amounts, violations, is_foreign }
         };
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "event".to_owned() };
-        let admissions =
-            admit(&topics, &key, grants, request, |_| ClaimState::New, |_| Amounts::default());
-        let reason = |uid: &str| admissions.foreign(uid).and_then(|health| health.stalled);
+        let decisions = check_tenancy(
+            &topics,
+            &key,
+            grants,
+            request,
+            |_| ClaimState::New,
+            |_| Amounts::default(),
+        );
+        let reason = |uid: &str| decisions.foreign(uid).and_then(|health| health.stalled);
         assert_eq!(reason("taken"), Some(Reason::TopicPrefix), "even during deletion");
         assert_eq!(reason("any"), Some(Reason::NotGranted));
-        assert!(admissions.rejected["any"].message.contains("KafkaCluster kafka/event:"));
+        assert!(decisions.rejected["any"].message.contains("KafkaCluster kafka/event:"));
         assert_eq!([reason("own"), reason("gone"), reason("late")], [None, None, None]);
-        assert!(admissions.unknown("late").is_some() && admissions.unknown("own").is_none());
-        let used = admissions.used[&("a".to_owned(), "shop".to_owned())];
+        assert!(decisions.unknown("late").is_some() && decisions.unknown("own").is_none());
+        let used = decisions.used[&("a".to_owned(), "shop".to_owned())];
         assert_eq!(used.topics, 1, "deleted resources are not counted");
     }
 
     #[test]
     fn keeps_status_while_grant_is_unknown() {
         let violation = Violation { rule: Reason::PartitionLimit, message: String::new() };
-        let admissions = Admissions {
+        let decisions = TenancyDecisions {
             rejected: BTreeMap::from([("large".to_owned(), violation)]),
             unknown: BTreeSet::from(["late".to_owned()]),
-            ..Admissions::default()
+            ..TenancyDecisions::default()
         };
         let waiting = Health::reconciling(Reason::WaitingForCluster, "");
-        let stall_reason = |uid: &str, is_adopted: bool, metadata: &Value| {
+        let stall_reason = |uid: &str, is_taken_over: bool, metadata: &Value| {
             let topic = topic("shop", uid, metadata);
-            let health = admissions.health_without_kafka(&*topic, is_adopted, &waiting)?;
+            let health = decisions.health_without_kafka(&*topic, is_taken_over, &waiting)?;
             Some(health.stalled)
         };
         let active = json!({});
         assert_eq!(stall_reason("large", true, &active), Some(Some(Reason::PartitionLimit)));
         assert_eq!(stall_reason("other", true, &active), Some(None));
         assert_eq!(stall_reason("late", true, &active), None);
-        assert_eq!(stall_reason("late", false, &active), Some(None), "not adopted yet");
+        assert_eq!(stall_reason("late", false, &active), Some(None), "not taken over yet");
         let terminating = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
         assert_eq!(stall_reason("late", true, &terminating), Some(None));
         assert_eq!(stall_reason("large", true, &terminating), Some(None));

@@ -1,4 +1,4 @@
-//! Decides whether a tenant may adopt an existing user, from the owner stored in Kafka. No I/O.
+//! Decides whether a tenant may take over an existing user, from the owner stored in Kafka. No I/O.
 //!
 //! The owner is the tenant's namespace, so it outlives the resource and the ledger. A user without
 //! an owner belongs to the cluster's administrators.
@@ -11,7 +11,7 @@ use super::validate::{User, is_tenant_oauth};
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
 
-/// The owner of a user that any namespace entitled to its name may adopt.
+/// The owner of a user that any namespace entitled to its name may take over.
 pub(super) const UNCLAIMED: &str = "*";
 const PENDING: &str = "pending:";
 
@@ -25,7 +25,7 @@ pub(super) fn may_have_owner(user: &User) -> bool {
 
 /// Whether a tenant's resource may have the user, because it is new or its namespace owns it.
 #[must_use]
-pub(super) fn may_adopt(user: &User, observed: &ObservedUsers) -> bool {
+pub(super) fn may_take_over(user: &User, observed: &ObservedUsers) -> bool {
     let name = &user.name;
     let has_password = observed.credentials.contains_key(name);
     let exists = has_password
@@ -61,7 +61,7 @@ pub(super) fn owner_change(
     }
     let is_waiting = matches!(step, Some(UserStep::Stall { reason: Reason::UserExists, .. }))
         && observed.credentials.contains_key(&user.name)
-        && !may_adopt(user, observed)
+        && !may_take_over(user, observed)
         && stored.is_none_or(|it| it.owner.starts_with(PENDING) || is_open_to(user, &it.owner));
     let owner = if is_managed {
         user.resource.namespace()?
