@@ -230,8 +230,8 @@ fn replicas_in<'a>(
     replicas.filter(|replica| replica.is_in(dir)).collect()
 }
 
-/// How many of a checkpoint's `logs` should be synced when `used` bytes of the current file's `size`
-/// are written. All are due at half of it, which leaves the other half for a slow disk.
+/// How many of a checkpoint's `logs` should be synced when `used` bytes of the current file's
+/// `size` are written. All are due at half of it, which leaves the other half for a slow disk.
 fn due_logs(logs: usize, used: u64, size: u64) -> usize {
     let due = (logs as u64 * used * 2).div_ceil(size.max(1));
     usize::try_from(due).map_or(logs, |due| due.min(logs))
