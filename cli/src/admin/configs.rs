@@ -1,11 +1,12 @@
 //! Describes and alters configs, with the commands that undo a change.
 
 use barnabas_backup_core::Retention;
+use barnabas_metadata::config::{Scope, find, nearest};
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind, retry};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::output::changes::Changes;
 use crate::output::undo::Undo;
 use crate::output::{Report, Table};
@@ -23,6 +24,7 @@ pub(crate) async fn alter(
     changes: &mut Changes,
 ) -> Result<()> {
     let before = cluster.configs(resource).await;
+    check_unset(resource, change, before.as_deref().unwrap_or_default())?;
     retry(|| cluster.change_configs(resource, change, dry_run)).await?;
     if may_expire_backups(change, before.as_deref().unwrap_or_default()) {
         let warning = "the next backup deletes what a shorter retention does not keep, and an \
@@ -32,6 +34,27 @@ pub(crate) async fn alter(
     match before {
         Ok(before) => record_previous(resource, change, &before, changes),
         Err(error) => changes.note(format!("the previous values are unknown: {error}")),
+    }
+    Ok(())
+}
+
+/// Rejects a misspelling of a config that is set. Brokers accept the deletion of any name, which
+/// would leave that config in effect.
+fn check_unset(
+    resource: &Resource,
+    change: &ConfigChange,
+    before: &[DescribeConfigsResourceResult],
+) -> Result<()> {
+    let is_known = |name: &str| {
+        before.iter().any(|it| it.name == name)
+            || [Scope::Topic, Scope::Broker, Scope::Group].iter().any(|it| find(*it, name).is_ok())
+    };
+    for name in change.unset.iter().filter(|name| !is_known(name)) {
+        let set = before.iter().filter(|it| it.config_source != DEFAULT);
+        if let Some(meant) = nearest(name, set.map(|it| it.name.as_str())) {
+            let text = format!("{resource}: unknown config {name} (did you mean {meant}?)");
+            return Err(Error::Usage(printable(&text)));
+        }
     }
     Ok(())
 }
@@ -113,6 +136,26 @@ fn source(config: &DescribeConfigsResourceResult) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rejects_unset_of_a_misspelled_override() {
+        let config = |name: &str| DescribeConfigsResourceResult {
+            name: name.to_owned(),
+            config_source: 1,
+            ..DescribeConfigsResourceResult::default()
+        };
+        let before = ["barnabas.durable.acks", "segment.ms"].map(config);
+        let topic = Resource { kind: ResourceKind::Topic, name: "t".to_owned() };
+        let check = |name: &str| {
+            let change = ConfigChange { set: Vec::new(), unset: vec![name.to_owned()] };
+            check_unset(&topic, &change, &before).map_err(|error| error.to_string())
+        };
+        let error = check("barnabas.durable.ack").unwrap_err();
+        assert!(error.contains("did you mean barnabas.durable.acks?"), "{error}");
+        for name in ["barnabas.durable.acks", "segment.bytes", "vendor.extension"] {
+            assert_eq!(check(name), Ok(()), "{name}");
+        }
+    }
 
     #[test]
     fn warns_unless_backup_retention_is_known_to_grow() {
