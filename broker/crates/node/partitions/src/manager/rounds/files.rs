@@ -28,7 +28,7 @@ const VOLUME_SHARE: u64 = 64;
 const FILL_TIME_MIN: Duration = Duration::from_secs(30);
 /// It grows to this size, or to [`BYTES_PER_LOG`] for each log that it covered.
 const BUSY_BYTES: u64 = 8 << 20;
-const BYTES_PER_LOG: u64 = 256 << 10;
+const BYTES_PER_LOG: u64 = 512 << 10;
 
 /// Replicas with entries in the journal, and whether these may include records.
 type Tracked = BTreeMap<PartitionKey, bool>;
