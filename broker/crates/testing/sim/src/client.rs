@@ -46,6 +46,7 @@ pub use bystander::{BYSTANDER_TOPIC, stay_subscribed};
 pub use committed_consumer::{CommittedConsumer, read_committed};
 pub use committer::{Committer, await_committed, await_committed_with_epoch, commit_offset};
 pub use connection::NoResponse;
+pub(crate) use connection::reader_tasks;
 pub use consumer::{Consumer, read_all, read_range};
 pub use dead_letter_reader::DeadLetterReader;
 pub use deleter::{Deleter, delete_records};

@@ -20,7 +20,7 @@ use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use crate::client::{Router, TopicSpec, addresses, create_topics};
+use crate::client::{Router, TopicSpec, addresses, create_topics, reader_tasks};
 use crate::cluster::Cluster;
 use crate::history::{Counts, History, Partition, Violation, ViolationKind};
 use crate::host::World;
@@ -318,7 +318,7 @@ impl Run<'_> {
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }
-        let alive = tokio::runtime::Handle::current().metrics().num_alive_tasks();
+        let alive = tokio::runtime::Handle::current().metrics().num_alive_tasks() - reader_tasks();
         if alive > 0 {
             let text = format!("{alive} tasks are still running after all nodes stopped");
             self.history.violation(ViolationKind::Survivor, text);

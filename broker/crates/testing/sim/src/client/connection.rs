@@ -29,6 +29,17 @@ const AUTHENTICATE_VERSION: i16 = 2;
 /// Maximum size of a valid response frame.
 const FRAME_MAX: usize = 64 << 20;
 
+thread_local! {
+    /// Each task that reads a connection holds a clone. A simulation runs on one thread.
+    static READERS: Arc<()> = Arc::default();
+}
+
+/// The number of tasks that read client connections. Each runs until the broker's close arrives,
+/// which the network can delay beyond the broker's stop.
+pub(crate) fn reader_tasks() -> usize {
+    READERS.with(Arc::strong_count) - 1
+}
+
 /// The connection closed or the request timed out, so the outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the connection was lost")]
@@ -68,7 +79,7 @@ impl Connection {
             closed: AtomicBool::new(false),
             reader: Mutex::default(),
         });
-        let task = tokio::spawn(receive(reader, Arc::clone(&shared)));
+        let task = tokio::spawn(receive(reader, Arc::clone(&shared), READERS.with(Arc::clone)));
         *lock(&shared.reader) = Some(task.abort_handle());
         Ok(Self { shared, writer: Arc::new(tokio::sync::Mutex::new(writer)) })
     }
@@ -194,7 +205,7 @@ impl Shared {
     }
 }
 
-async fn receive(mut reader: ReadHalf<SimStream>, shared: Arc<Shared>) {
+async fn receive(mut reader: ReadHalf<SimStream>, shared: Arc<Shared>, _counted: Arc<()>) {
     while let Some((correlation, frame)) = next_frame(&mut reader).await {
         let waiting = lock(&shared.pending).pop_front();
         match waiting {
