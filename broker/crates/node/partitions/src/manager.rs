@@ -24,18 +24,20 @@ use barnabas_replication::{
     Config, LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState, RoleChange,
 };
 use barnabas_runtime::{Clock, Unpoisoned, machine};
+use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
+use barnabas_storage::{Log, LogError};
 use barnabas_wire::Uuid;
+use removal::{Removal, purge_checkpoints};
+use replica_map::ReplicaMap;
+use resolve::Resolver;
 use tokio::sync::Notify;
+use unopened::Unopened;
 
 use crate::moves::Moves;
 use crate::{
     Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey,
     RemoteLog, Replica, Settings, UsageLimits, Waiters,
 };
-use removal::{Removal, purge_checkpoints};
-use replica_map::ReplicaMap;
-use resolve::Resolver;
-use unopened::Unopened;
 
 /// The partitions of one broker.
 #[derive(Debug)]
@@ -323,13 +325,37 @@ impl Partitions {
         if !self.has_started() || dir.is_offline() || !named.is_disjoint(&self.unopened.pending()) {
             return;
         }
-        let mut logs = self.all();
-        logs.retain(|replica| replica.is_in(dir) && named.contains(replica.log.partition()));
-        let stored = logs.iter().try_for_each(|replica| replica.log.store_list());
-        if let Err(error) = stored.and_then(|()| Ok(dir.old_journals.remove()?)) {
+        let removed = self
+            .store_bounds(dir, &named)
+            .and_then(|is_stored| if is_stored { Ok(dir.old_journals.remove()?) } else { Ok(()) });
+        if let Err(error) = removed {
             tracing::warn!(dir = %dir.path.display(), %error, "failed to remove an old journal");
             error.disk().inspect(|error| dir.handle_disk_error(error));
         }
+    }
+
+    /// Stores what only old journals know of the `named` logs: their start, and that their end is
+    /// durable. Damage below that end would otherwise pass for a torn tail after the next crash.
+    /// Returns `false` if a concurrent change has outdated the checkpoint.
+    fn store_bounds(
+        &self,
+        dir: &Arc<LogDir>,
+        named: &BTreeSet<TopicPartition>,
+    ) -> Result<bool, LogError> {
+        let (revision, mut replicas) = (dir.checkpoints.begin(), self.all());
+        replicas.retain(|replica| replica.is_in(dir) && named.contains(replica.log.partition()));
+        let logs = || replicas.iter().map(|replica| &replica.log);
+        let unflushed = Vec::from_iter(logs().filter(|it| it.recovery_point() < it.end_offset()));
+        if dir.prefers_volume_sync(unflushed.len()) {
+            unflushed.iter().try_for_each(|log| log.finish_writes())?;
+            dir.sync_volume()?;
+        }
+        unflushed.iter().try_for_each(|log| log.flush_all())?;
+        logs().try_for_each(Log::store_list)?;
+        let points = Vec::from_iter(logs().map(|log| (log.partition(), log.recovery_point())));
+        let entries = points.iter().map(|(log, point)| ((*log).clone(), Some(*point)));
+        dir.checkpoints.store(revision, OffsetCheckpoint::RecoveryPoint, entries)?;
+        Ok(points.iter().all(|(log, it)| dir.checkpoints.offsets_for(log).recovery_point >= *it))
     }
 
     /// Marks a directory as in use even if it has no logs.

@@ -194,6 +194,19 @@ async fn damage_below_durable_end_is_a_loss() {
 }
 
 #[tokio::test]
+async fn durable_end_outlives_the_journal_that_recorded_it() {
+    let disk = SimDisk::new(0);
+    let (partitions, replica) = lead(&disk, &[]).await;
+    warm_up(&disk, &partitions, &replica).await;
+    let (end, disk) = (replica.high_watermark(), disk.restart(CrashKind::Kill, 0));
+    let _recovered = lead(&disk, &[]).await;
+    assert_eq!(journal_files(&disk), [""; 0]);
+    let disk = disk.restart(CrashKind::Kill, 0);
+    disk.flip_bit(&Path::new(DIR).join(format!("t-0/{:020}.log", 0)), 70, 0);
+    assert_eq!(lead(&disk, &[]).await.1.log.end_offset(), end);
+}
+
+#[tokio::test]
 async fn topic_that_opted_out_commits_first_and_syncs_later() {
     let (partitions, replica) = lead(&SimDisk::new(0), &[OPT_OUT]).await;
     let produced = replica.produce(&record(), true, true, partitions.clock().as_ref()).unwrap();
