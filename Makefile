@@ -158,7 +158,7 @@ scenarios: musl ## Run all Kubernetes scenarios
 	@$(E2E) test scenarios installation
 
 .PHONY: upgrade
-upgrade: musl ## Test upgrades under load; the first run builds the earlier releases
+upgrade: musl ## Test upgrades under load; the first run builds release 0.5.0
 	@$(E2E) upgrade
 
 .PHONY: cluster

@@ -21,11 +21,11 @@ const UPGRADE: i8 = 1;
 /// The resource type of broker configs.
 const BROKER: i8 = 4;
 
-/// Raises the level to 1, which all releases with extensions support.
+/// Raises the level that tenants and links need.
 pub(super) fn enable_extensions(cluster: &Cluster) -> Result<()> {
     let feature_updates = vec![FeatureUpdateKey {
         feature: EXTENSIONS.to_owned(),
-        max_version_level: 1,
+        max_version_level: 2,
         allow_downgrade: false,
         upgrade_type: UPGRADE,
     }];

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use barnabas_controller::bootstrap_records;
-use barnabas_metadata::FormatVersion;
 use barnabas_metadata::feature::{
     FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, feature,
 };
 use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord};
+use barnabas_metadata::{FORMAT_FEATURE, FORMAT_LEVEL, level_record};
 use barnabas_metadata_log::{METADATA_DIR, check_metadata_version, read_bootstrap};
 use barnabas_server::config::BrokerConfig;
 use barnabas_storage::RealDisk;
@@ -67,7 +67,9 @@ impl Bootstrap {
         let release = arguments.release_version.as_deref();
         let version = metadata_version(release, levels.remove(METADATA_VERSION))?;
         check_kraft_version(levels.remove(KRAFT_VERSION), version, is_dynamic)?;
-        let format = format_version(levels.remove(FormatVersion::FEATURE), version)?;
+        if let Some(level) = levels.remove(FORMAT_FEATURE).filter(|it| *it != FORMAT_LEVEL) {
+            return Err(format!("{FORMAT_FEATURE} cannot be {level}: omit it"));
+        }
         let mut finalized = vec![(METADATA_VERSION, version.level())];
         for definition in FEATURES {
             let name = definition.name;
@@ -88,15 +90,17 @@ impl Bootstrap {
             let names: Vec<&str> = FEATURES.iter().map(|definition| definition.name).collect();
             return Err(format!(
                 "unknown feature {unknown}: expected one of {}, {KRAFT_VERSION}, \
-                 {METADATA_VERSION}, {}",
-                names.join(", "),
-                FormatVersion::FEATURE
+                 {METADATA_VERSION}",
+                names.join(", ")
             ));
         }
         let records = finalized.into_iter().map(|(name, feature_level)| {
             MetadataRecord::from(FeatureLevelRecord { name: name.to_owned(), feature_level })
         });
-        Ok(Self { version, records: records.chain([format.record()]).collect() })
+        Ok(Self {
+            version,
+            records: records.chain([level_record(FORMAT_FEATURE, FORMAT_LEVEL)]).collect(),
+        })
     }
 }
 
@@ -169,13 +173,6 @@ fn metadata_version(release: Option<&str>, level: Option<i16>) -> Result<Metadat
     }
 }
 
-fn format_version(level: Option<i16>, version: MetadataVersion) -> Result<FormatVersion, String> {
-    let Some(level) = level else { return Ok(FormatVersion::initial(version)) };
-    let (name, max) = (FormatVersion::FEATURE, FormatVersion::LATEST.level());
-    FormatVersion::from_level(level)
-        .ok_or_else(|| format!("{name} has no level {level}: expected 0 to {max}"))
-}
-
 /// The kind of quorum determines `kraft.version`, so a given level can only confirm it.
 fn check_kraft_version(
     level: Option<i16>,
@@ -237,15 +234,10 @@ mod tests {
     }
 
     #[test]
-    fn format_version_follows_release_unless_given() {
-        for (release, feature, expected) in [
-            (None, "group.version=1", FormatVersion::V0_4),
-            (None, "barnabas.format.version=0", FormatVersion::V0_3),
-            (Some("4.3"), "group.version=1", FormatVersion::V0_3),
-            (Some("4.3"), "barnabas.format.version=1", FormatVersion::V0_4),
-        ] {
-            let bootstrap = Bootstrap::new(&arguments(release, &[feature]), false).unwrap();
-            assert_eq!(bootstrap.records.last(), Some(&expected.record()), "{release:?} {feature}");
+    fn format_does_not_depend_on_release() {
+        for feature in ["group.version=1", "barnabas.format.version=1"] {
+            let bootstrap = Bootstrap::new(&arguments(Some("4.3"), &[feature]), false).unwrap();
+            assert_eq!(bootstrap.records.last(), Some(&level_record(FORMAT_FEATURE, 1)));
         }
     }
 
@@ -257,7 +249,7 @@ mod tests {
             (None, "metadata.version=34", "expected 7 to 33"),
             (None, "group.version", "expected NAME=LEVEL"),
             (None, "group.version=2", "expected 0 to 1"),
-            (None, "barnabas.format.version=2", "expected 0 to 1"),
+            (None, "barnabas.format.version=0", "omit it"),
             (None, "groups.version=1", "unknown feature groups.version"),
             (None, "kraft.version=1", "must be 0"),
             (Some("3.9"), "eligible.leader.replicas.version=1", "4.0-IV1 or later"),

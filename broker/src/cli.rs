@@ -42,7 +42,7 @@ pub(crate) enum Command {
     ///
     /// Writes, reads, lists and deletes one small object, and verifies conditional writes.
     CheckBucket(CheckBucketArguments),
-    /// Succeed if this release supports a feature level. The operator checks images with it.
+    /// Succeed if this release supports a feature level. The operator of 0.5.0 runs it.
     #[command(hide = true)]
     CheckFeature {
         #[arg(value_parser = ["barnabas.extensions.version=1", "barnabas.extensions.version=2"])]
@@ -103,7 +103,7 @@ pub(crate) struct RunArguments {
     /// to the latest.
     #[arg(long, env = "BARNABAS_RELEASE_VERSION", value_name = "VERSION")]
     pub(crate) release_version: Option<String>,
-    /// Sets barnabas.hold.token. For the operator: earlier releases ignore the variable.
+    /// Sets barnabas.hold.token. For the operator.
     #[arg(long, env = "BARNABAS_HOLD_TOKEN", hide = true)]
     pub(crate) hold_token: Option<String>,
     /// Cancels a hold token of the same value.

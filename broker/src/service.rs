@@ -268,12 +268,12 @@ impl Service {
 
     async fn drain(&self) {
         let drained = async {
-            while self.node.connections.admission.connections() > 0 {
+            while self.node.connections.gate.connections() > 0 {
                 tokio::time::sleep(DRAIN_POLL_INTERVAL).await;
             }
         };
         if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
-            let connections = self.node.connections.admission.connections();
+            let connections = self.node.connections.gate.connections();
             tracing::warn!(connections, "drain timed out; stopping with requests in flight");
         }
     }

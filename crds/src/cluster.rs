@@ -51,7 +51,7 @@ pub use maintenance::{
     Weekday,
 };
 pub use metadata_version::{
-    EXTENSIONS_FEATURE, EXTENSIONS_LATEST, Extensions, FormatVersion, METADATA_VERSION,
+    EXTENSIONS_FEATURE, EXTENSIONS_LEVEL, Extensions, FORMAT_FEATURE, METADATA_VERSION,
     MetadataVersion, MetadataVersionStatus, SHARE_VERSION,
 };
 pub use pool::{AutoExpand, NodePool, Role, Storage};
@@ -71,9 +71,6 @@ pub use tiered_storage::{
     RestoreStatus, TieredStorage, TieredStorageStatus, VerifiedBackupStatus, WorkloadIdentity,
 };
 
-/// KafkaCluster annotation that disables TLS between nodes, to prepare a downgrade to a release
-/// without it.
-pub const PLAINTEXT_NODES: &str = "kafka.barnabas.dev/plaintext-nodes";
 /// Prefix of the KafkaCluster annotation `<prefix><broker ID>: "true"`, which drains a broker.
 pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
 
@@ -406,15 +403,14 @@ pub struct KafkaClusterSpec {
     #[schemars(length(max = 16), regex(pattern = r"^[0-9]+\.[0-9]+(-IV[0-9]+)?$"))]
     pub metadata_version: Option<String>,
 
-    /// Set to 1 to enable the storage formats of Barnabas 0.4 in an upgraded cluster, which rules
-    /// out a downgrade to earlier releases. By default the version never changes.
+    /// Has no effect: brokers always write the latest formats.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1))]
     pub format_version: Option<i32>,
 
-    /// `Enabled` lets the brokers enforce KafkaTenants and run KafkaClusterLinks, and holds images
-    /// older than Barnabas 0.4. `Disabled` reverts that, and revokes the ACLs of `allowTopicAdmin`.
-    /// Either change restarts the brokers. By default nothing changes, and a new cluster has none.
+    /// Set to `Disabled` to prepare a return to Apache Kafka. The brokers then stop enforcing
+    /// KafkaTenants, the ACLs of `allowTopicAdmin` are revoked, and KafkaClusterLinks stall.
+    /// `Enabled` is the same as unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions: Option<Extensions>,
 
@@ -639,15 +635,15 @@ pub struct KafkaClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata_version: Option<MetadataVersionStatus>,
 
-    /// The level of `barnabas.format.version`. At 0, brokers write only what 0.3.0 can read.
+    /// The level of `barnabas.format.version`. The controller raises it to 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format_version: Option<i32>,
 
-    /// Whether `barnabas.extensions.version` is raised.
+    /// `Disabled` once the spec asks for that, and no tenant or link is left.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions: Option<Extensions>,
 
-    /// The level of `barnabas.extensions.version`. Barnabas 0.4 supports up to 1.
+    /// The level of `barnabas.extensions.version`, which the first tenant or link raises to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions_level: Option<i32>,
 

@@ -4,5 +4,5 @@
 pub const MANAGED_BY: (&str, &str) = ("app.kubernetes.io/managed-by", "barnabas-operator");
 /// Label with the name of the KafkaCluster.
 pub const CLUSTER: &str = "kafka.barnabas.dev/cluster";
-/// Replaces [`CLUSTER`] on objects that the operator of 0.4.0 must not recognize.
+/// Release 0.5.0 set this instead of [`CLUSTER`] on some ServiceAccounts and CA Secrets.
 pub const FENCED: &str = "kafka.barnabas.dev/cluster-since-0.5";

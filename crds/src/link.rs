@@ -30,7 +30,7 @@ const APPROVAL: &str = r"^[a-zA-Z0-9._*-]+:[a-z.]+=.*$";
     derive = "PartialEq",
     doc = "KafkaClusterLink copies topics and group offsets from another Kafka cluster, at the \
          same offsets. The copies are read-only until the link is promoted or failed over. The \
-         KafkaCluster must be in the same namespace, and have `extensions: Enabled`.",
+         KafkaCluster must be in the same namespace.",
     printcolumn(
         name = "Ready",
         type_ = "string",

@@ -7,13 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use crate::cluster::{
-    ActionType, Backup, BalancingMode, Extensions, KafkaCluster, KafkaClusterSpec, Listener,
-    NodePool, PLAINTEXT_NODES, PlannedAction, Role, ZONE,
+    ActionType, Backup, BalancingMode, KafkaCluster, KafkaClusterSpec, Listener, NodePool,
+    PlannedAction, Role, TieredStorage, ZONE,
 };
 use crate::config::defaults::{MIN_ISR, OFFSETS_REPLICAS, with_defaults};
-use crate::config::dynamic::{
-    BACKUP_RETENTION, NAMES, effective_value, has_dynamic_retention, is_dynamic,
-};
+use crate::config::dynamic::{BACKUP_RETENTION, NAMES, effective_value, is_dynamic};
 
 /// Returns the actions that follow if `new` replaces `old`, or is created.
 #[must_use]
@@ -35,7 +33,6 @@ pub fn predict(old: Option<&KafkaCluster>, new: &KafkaCluster) -> Vec<PlannedAct
     all.extend(voter_change(old, new));
     all.extend(action(ActionType::RemoveNodes, "nodePools has fewer nodes", &before - &after));
     all.extend(metadata_upgrade(old, new));
-    all.extend(format_upgrade(old, new));
     if new.spec.hibernate && !old.spec.hibernate {
         all.extend(action(ActionType::StopNodes, "hibernate is set", after));
     }
@@ -117,14 +114,7 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         || template.topology_spread_constraints.is_empty()
         || template.affinity.as_ref().is_none_or(|it| it.pod_anti_affinity.is_none());
     let topology_key = spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key);
-    let plaintext = cluster.metadata.annotations.as_ref().and_then(|it| it.get(PLAINTEXT_NODES));
-    let needs_tls = spec.listeners.iter().any(Listener::has_tls) || spec.restore_from.is_some();
-    let is_plaintext = plaintext.is_some_and(|it| it == "true") && !needs_tls;
-    let extensions = spec.extensions.or_else(|| cluster.status.as_ref()?.extensions);
-    let runs_links = extensions == Some(Extensions::Enabled) && pool.roles.contains(&Role::Broker);
-    let is_live = has_dynamic_retention(spec.image.as_deref());
-    let storage = (spec.tiered_storage.as_ref())
-        .map(|it| if is_live { it.without_retention() } else { it.clone() });
+    let storage = spec.tiered_storage.as_ref().map(TieredStorage::without_retention);
     let fields = [
         ("image", json!(spec.image)),
         ("imagePullPolicy", spec.image_pull_policy.map_or(json!("IfNotPresent"), |it| json!(it))),
@@ -136,8 +126,6 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("the pool's config", json!(pool.config)),
         ("tieredStorage", json!(storage)),
         ("restoreFrom", json!(spec.restore_source())),
-        ("inter-node TLS", json!(is_plaintext)),
-        ("extensions", json!(runs_links)),
     ];
     let configs = configs(spec).into_iter().filter(|(name, _)| !is_dynamic(name));
     let apis = spec.http_apis().into_iter().filter(|_| pool.roles.contains(&Role::Broker));
@@ -195,12 +183,4 @@ fn metadata_upgrade(old: &KafkaCluster, new: &KafkaCluster) -> Option<PlannedAct
         && current.is_none_or(|it| it.current != *requested);
     let reason = format!("metadataVersion is {requested}; an upgrade cannot be undone");
     action(ActionType::UpgradeMetadataVersion, &reason, nodes(&new.spec, None)).filter(|_| is_new)
-}
-
-fn format_upgrade(old: &KafkaCluster, new: &KafkaCluster) -> Option<PlannedAction> {
-    let current = old.status.as_ref().and_then(|status| status.format_version);
-    let known = current.max(old.spec.format_version).unwrap_or_default();
-    let requested = new.spec.format_version.filter(|level| *level > known)?;
-    let reason = format!("formatVersion is {requested}; an upgrade cannot be undone");
-    action(ActionType::UpgradeMetadataVersion, &reason, nodes(&new.spec, None))
 }

@@ -168,11 +168,10 @@ pub struct KafkaTenantSpec {
     /// of `partitions` times `retention.bytes` over tiered topics, which must then set both.
     /// `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage`
     /// (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each
-    /// must then set it in `quotas`. The other keys limit real usage, and need `extensions:
-    /// Enabled` in the KafkaCluster: `storedBytes` (before replication), `groups`,
-    /// `transactionalIds` and `schemas` in the whole cluster; `sharedProducerByteRate`,
-    /// `sharedConsumerByteRate`, `sharedRequestPercentage`, `connections` and `producerIdRate` on
-    /// each broker.
+    /// must then set it in `quotas`. The other keys limit real usage: `storedBytes` (before
+    /// replication), `groups`, `transactionalIds` and `schemas` in the whole cluster;
+    /// `sharedProducerByteRate`, `sharedConsumerByteRate`, `sharedRequestPercentage`, `connections`
+    /// and `producerIdRate` on each broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "limits::schema")]
     pub limits: Option<TenantLimits>,
@@ -200,14 +199,13 @@ pub struct KafkaTenantSpec {
     pub max_replicas: Option<i32>,
 
     /// Lets KafkaUsers hold `Create`, `Alter`, `AlterConfigs` and `All` on the tenant's topics
-    /// despite `limits`, `topicConfigs` and replica rules, which the brokers then enforce. Needs
-    /// `extensions: Enabled` in the KafkaCluster. Unsetting either revokes those ACLs.
+    /// despite `limits`, `topicConfigs` and replica rules, which the brokers then enforce.
+    /// Unsetting it revokes those ACLs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_topic_admin: bool,
 
     /// Lets the tenant's users read the broker configs that ksqlDB needs: `authorizer.class.name`,
-    /// `default.replication.factor`, `delete.topic.enable` and `num.partitions`. Needs `extensions:
-    /// Enabled` in the KafkaCluster.
+    /// `default.replication.factor`, `delete.topic.enable` and `num.partitions`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_broker_configs: bool,
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_5_0};
+use barnabas_testkit::earlier_release::EarlierRelease;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, PRODUCE_VERSION};
@@ -29,7 +29,7 @@ const RECORDS_PER_STEP: usize = 10;
 ///
 /// Fails if a truncated record returns, a committed one is lost, or the replicas differ.
 pub fn run(broker: &Path) -> Result<()> {
-    let old = System::Barnabas(EarlierRelease::build(V0_5_0)?.binaries().broker);
+    let old = System::Barnabas(EarlierRelease::build()?.binaries().broker);
     let new = System::Barnabas(broker.to_owned());
     // The quorum must outlive two stopped brokers.
     let controllers = Controllers::Separate(1);

@@ -97,15 +97,13 @@ use std::sync::mpsc;
 use std::thread::available_parallelism;
 
 use barnabas_testkit::artifacts::Binaries;
-use barnabas_testkit::cache;
-use barnabas_testkit::deployment;
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0};
+use barnabas_testkit::earlier_release::EarlierRelease;
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kubernetes::Kubernetes;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::test_cluster::LocalCluster;
-
+use barnabas_testkit::{cache, deployment};
 use context::Fixture;
 use scheduler::Isolation;
 
@@ -358,30 +356,19 @@ const INSTALLATIONS: &[Scenario] = &[
     Scenario { name: "release-install", isolation: Isolation::ALONE, run: release_install::run },
 ];
 
-/// Scenarios that start from an earlier operator release, each on its own test cluster.
+/// Scenarios that start from release 0.5.0, each on its own test cluster.
 const UPGRADES: &[Scenario] = &[
-    Scenario { name: "upgrade", isolation: Isolation::ALONE, run: release_upgrade::from_0_1_0 },
     Scenario {
-        name: "upgrade-and-enable-security",
+        name: "upgrade",
         isolation: Isolation::ALONE,
-        run: release_upgrade::from_0_1_0_with_security,
+        run: release_upgrade::round_trip::run,
     },
     Scenario {
-        name: "upgrade-from-0-2-0",
+        name: "operator-upgrade",
         isolation: Isolation::ALONE,
-        run: release_upgrade::from_0_2_0,
+        run: release_upgrade::operator_only::run,
     },
 ];
-
-/// The commits of releases that a cluster is upgraded from, rolled back to and upgraded from again.
-const ROUND_TRIPS: &[(&str, Scenario)] = &[(
-    V0_5_0,
-    Scenario {
-        name: "upgrade-from-0-5-0",
-        isolation: Isolation::ALONE,
-        run: |fixture| release_upgrade::round_trip::run(fixture, "0.5.0", V0_5_0),
-    },
-)];
 
 /// Operator log lines printed for a failed scenario.
 const LOG_LINES: usize = 30;
@@ -517,63 +504,18 @@ fn run_concurrently(
     tally
 }
 
-/// Tests upgrades from earlier releases, each on a new test cluster.
+/// Tests upgrades from release 0.5.0, each on a new test cluster.
 ///
 /// # Errors
 ///
 /// Fails if a release cannot be built or a test cluster does not start.
 pub fn upgrade() -> Result<Tally> {
-    upgrade_from(&[V0_1_0, V0_2_0], UPGRADES)
-}
-
-/// Like [`upgrade`], from 0.3.0: first only the operator, then the brokers and back.
-///
-/// # Errors
-///
-/// See [`upgrade`].
-pub fn upgrade_operator() -> Result<Tally> {
-    let run = release_upgrade::from_0_3_0;
-    upgrade_from(
-        &[V0_3_0],
-        &[Scenario { name: "upgrade-from-0-3-0", isolation: Isolation::ALONE, run }],
-    )
-}
-
-/// Like [`upgrade`], from 0.4.0 and back: first only the operator, then the brokers too.
-///
-/// # Errors
-///
-/// See [`upgrade`].
-pub fn roll_back_operator() -> Result<Tally> {
-    let run = release_upgrade::rollback::from_0_4_0;
-    upgrade_from(
-        &[V0_4_0],
-        &[Scenario { name: "upgrade-from-0-4-0", isolation: Isolation::ALONE, run }],
-    )
-}
-
-/// Like [`upgrade`], followed by a rollback and another upgrade.
-///
-/// # Errors
-///
-/// See [`upgrade`].
-pub fn upgrade_round_trip() -> Result<Tally> {
-    let mut tally = Tally::default();
-    for (commit, scenario) in ROUND_TRIPS {
-        tally.add(upgrade_from(&[commit], std::slice::from_ref(scenario))?);
-    }
-    Ok(tally)
-}
-
-fn upgrade_from(releases: &[&str], scenarios: &[Scenario]) -> Result<Tally> {
     // Build first, so that builds do not compete with the test cluster.
-    for commit in releases {
-        EarlierRelease::build(commit)?;
-    }
+    EarlierRelease::build()?;
     Binaries::build()?;
     let name = format!("upgrade-{}", test_cluster_name());
     let mut tally = Tally::default();
-    for scenario in scenarios {
+    for scenario in UPGRADES {
         if let Some(interrupted) = LocalCluster::find(&name)? {
             interrupted.down();
         }

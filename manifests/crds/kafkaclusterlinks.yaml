@@ -49,7 +49,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'KafkaClusterLink copies topics and group offsets from another Kafka cluster, at the same offsets. The copies are read-only until the link is promoted or failed over. The KafkaCluster must be in the same namespace, and have `extensions: Enabled`.'
+        description: KafkaClusterLink copies topics and group offsets from another Kafka cluster, at the same offsets. The copies are read-only until the link is promoted or failed over. The KafkaCluster must be in the same namespace.
         properties:
           spec:
             description: The desired state of a cluster link.

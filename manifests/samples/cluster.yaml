@@ -22,8 +22,6 @@ spec:
     tls: true
     authentication:
       type: scram-sha-512
-  # Lets the brokers enforce KafkaTenants.
-  extensions: Enabled
   schemaRegistry: {}
   restProxy: {}
   console:

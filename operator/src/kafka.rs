@@ -39,7 +39,7 @@ pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuot
 pub(crate) use defaults::HOLD_LISTENERS;
 pub(crate) use error::{ApiError, Error};
 pub(crate) use lag::{LagClient, Positions, SourceLag, TRACKED_MAX};
-pub(crate) use metadata_version::FeatureLevels;
+pub(crate) use metadata_version::{FeatureLevels, OwnLevels};
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::{ALL_REPLICAS, Assignment, Reassignments, THROTTLED_REPLICAS};
 pub(crate) use registry::registry_client;

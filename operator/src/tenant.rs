@@ -20,7 +20,7 @@ mod warning;
 
 pub(crate) use check::{GrantRequest, TenancyDecisions, check_tenancy};
 pub(crate) use controller::run;
-pub(crate) use enforcement::{Enforcement, expects_enforcement};
+pub(crate) use enforcement::Enforcement;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;
 pub(crate) use grant::{Grant, Grants, PrefixScope, Violation, name_list};

@@ -208,10 +208,18 @@ impl ClusterView {
         &self.served.admitted.config_names
     }
 
-    /// The requested state of the extensions. Disabling them revokes ACLs, and the level can only
-    /// be lowered after the workers have removed the tenants and links.
-    pub(crate) fn requested_extensions(&self) -> Option<Extensions> {
-        self.resource.spec.extensions
+    /// What the user must do before the brokers may have tenants and links, if anything. These
+    /// keep Apache Kafka out, so they wait for the end of an adoption.
+    pub(crate) fn extensions_blocker(&self) -> Option<&'static str> {
+        if self.resource.spec.adoption.is_some() {
+            return Some("confirm the adoption of the KafkaCluster");
+        }
+        self.disables_extensions().then_some("remove extensions: Disabled from the KafkaCluster")
+    }
+
+    /// Whether the workers are to remove the tenants and links, so that the level can be lowered.
+    pub(crate) fn disables_extensions(&self) -> bool {
+        self.resource.spec.extensions == Some(Extensions::Disabled)
     }
 
     /// `networkPolicy` of the request, which describes the platform and is never held.

@@ -89,9 +89,9 @@ impl Cluster {
     /// Also fails if `configure` does.
     pub fn start_with(
         plan: &ClusterOptions<'_>,
-        mut configure: impl FnMut(&Node) -> Result<()>,
+        configure: impl FnMut(&mut Node) -> Result<()>,
     ) -> Result<Self> {
-        let cluster = Self::launch(plan, &std::env::temp_dir(), |node| configure(node))?;
+        let cluster = Self::launch(plan, &std::env::temp_dir(), configure)?;
         cluster
             .await_brokers(plan.brokers, START_TIMEOUT)
             .map_err(|error| cluster.with_log_tails(&error))?;

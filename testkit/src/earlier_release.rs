@@ -1,4 +1,4 @@
-//! Earlier releases to upgrade from, built once from git history and cached.
+//! The release to upgrade from, built once from git history and cached.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,16 +8,10 @@ use crate::artifacts::{self, Binaries};
 use crate::error::{Context, Result};
 use crate::{cache, process, progress};
 
-/// The commit of release 0.1.0.
-pub const V0_1_0: &str = "c0544891e4f86477130f96183547974ec6920500";
-/// The commit of release 0.2.0.
-pub const V0_2_0: &str = "52bb32eba238251ec10320d81f4d1fa125578438";
-/// The commit of release 0.3.0.
-pub const V0_3_0: &str = "3374f4dd8fae7a374976d91c6b1ca01aca3fea61";
-/// The commit of release 0.4.0.
-pub const V0_4_0: &str = "c445cfe63427384f04c6e9b42d919ad7b0ff8bab";
 /// The commit of release 0.5.0.
-pub const V0_5_0: &str = "1e801af5016555f05472ee098d66c66af2257bc6";
+const COMMIT: &str = "1e801af5016555f05472ee098d66c66af2257bc6";
+/// The `--release-version` with which that release formats a cluster at format level 0.
+pub const FORMAT_0_RELEASE: &str = "4.3";
 /// The binaries of a release, which are named like their packages.
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
 /// The directory of the release's source tree.
@@ -33,15 +27,14 @@ pub struct EarlierRelease {
 }
 
 impl EarlierRelease {
-    /// Finds the release of `commit` in the cache, or builds it.
+    /// Finds the release in the cache, or builds it.
     ///
     /// # Errors
     ///
     /// Fails if the commit is missing or the build fails.
-    pub fn build(commit: &str) -> Result<Self> {
-        let dir = cache::get_or_create("release", &[commit.as_bytes()], |dir| {
-            let what = format!("build the release {commit:.7} (once, many minutes)");
-            progress::step(&what, || build_commit(commit, dir))
+    pub fn build() -> Result<Self> {
+        let dir = cache::get_or_create("release", &[COMMIT.as_bytes()], |dir| {
+            progress::step("build release 0.5.0 (once, many minutes)", || build_commit(dir))
         })?;
         Ok(Self { dir })
     }
@@ -75,12 +68,12 @@ impl EarlierRelease {
     }
 }
 
-fn build_commit(commit: &str, dir: &Path) -> Result<()> {
+fn build_commit(dir: &Path) -> Result<()> {
     let (sources, archive) = (dir.join(SOURCES), dir.join("sources.tar"));
     let mut git = Command::new("git");
-    git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
+    git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(COMMIT);
     process::output(&mut git)
-        .context(format!("commit {commit} is missing: run `git fetch --unshallow`"))?;
+        .context(format!("commit {COMMIT} is missing: run `git fetch --unshallow`"))?;
     let mut files = tar::Archive::new(File::open(&archive)?);
     // With commit timestamps, cargo would consider the previously built release up to date.
     files.set_preserve_mtime(false);

@@ -81,7 +81,7 @@ enum Command {
         #[arg(long)]
         keep: bool,
     },
-    /// Test upgrades from earlier releases under load, on separate test clusters.
+    /// Test upgrades from 0.5.0 under load, on separate test clusters.
     Upgrade,
     /// Test unmodified third-party clients against one broker.
     Clients(ClientsArguments),
@@ -321,13 +321,7 @@ fn run(command: Command) -> Result<()> {
         Command::Test { stages, report } => ci::test(&stages, report.as_deref()),
         Command::Qualify { shards } => ci::qualify(&shards),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
-        Command::Upgrade => {
-            let mut tally = scenario::upgrade_round_trip()?;
-            tally.add(scenario::roll_back_operator()?);
-            tally.add(scenario::upgrade_operator()?);
-            tally.add(scenario::upgrade()?);
-            tally.conclude()
-        }
+        Command::Upgrade => scenario::upgrade()?.conclude(),
         Command::Bench(command) => command.run(),
         Command::TieredComparison { broker } => tiered_storage::comparison::run(&broker),
         Command::StoreOutage { broker } => tiered_storage::outage::run(&broker),

@@ -35,7 +35,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
 fn measure(session: &mut Session, side: Side, system: &System) -> Result<()> {
     // Both replicas must acknowledge, so an ISR shrink cannot inflate the result.
     let plan = ClusterOptions { brokers: 2, ..ClusterOptions::three_nodes(system) };
-    let cluster = Cluster::start_with(&plan, replicate_over_link)?;
+    let cluster = Cluster::start_with(&plan, |node| replicate_over_link(node))?;
     cluster.create_topic(TOPIC, PARTITIONS, &[("min.insync.replicas", "2")])?;
     let routes = routes(&cluster, TOPIC)?;
     // Metadata can name a leader before it has opened its log, and the load does not retry.

@@ -4,7 +4,7 @@ use barnabas_server::config::{Origin, Settings, SettingsError};
 
 use super::{Variables, set_default};
 
-/// Set by the operator instead of the configs, which an earlier release would reject.
+/// Set by the operator in pod templates, which must stay the same across releases.
 const DIR_VARIABLE: &str = "BARNABAS_RESTRICTED_LINKS_DIR";
 /// Set by the kubelet in every container. A pod template can blank it, but not remove it.
 const POD_VARIABLE: &str = "KUBERNETES_SERVICE_HOST";

@@ -55,7 +55,7 @@ fn check_release<'a>(
         NodeSoftware::Barnabas => return,
         NodeSoftware::Kafka if KAFKA_LEVELS.contains(&level) => return,
         NodeSoftware::EarlyBarnabas => {
-            "a node runs Barnabas 0.3.0 or earlier. Upgrade it".to_owned()
+            "a node runs Barnabas 0.3.0 or earlier. Upgrade it to 0.5.0 first".to_owned()
         }
         NodeSoftware::Kafka | NodeSoftware::Unknown => {
             let version = MetadataVersion::from_level(level)

@@ -4,6 +4,7 @@
 
 mod acls;
 mod backups;
+mod first_release;
 mod groups;
 mod logs;
 mod membership;

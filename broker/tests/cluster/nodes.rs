@@ -118,16 +118,6 @@ impl TestCluster {
         Self { cluster_id, dir, clients, controllers, voters, user, children }
     }
 
-    /// Formats a node with a feature level, given as `NAME=LEVEL`.
-    pub(crate) fn format(&self, id: i32, feature: &str) {
-        let output = broker(&["format", "--cluster-id", self.cluster_id, "--feature", feature])
-            .args(["--initial-controllers", &self.voters, "--config"])
-            .arg(self.dir.path().join(format!("{id}.properties")))
-            .output()
-            .expect("broker should start");
-        assert!(output.status.success(), "{output:?}");
-    }
-
     /// Starts a node.
     pub(crate) fn run(&mut self, id: i32) {
         let voters = self.voters.clone();

@@ -25,6 +25,7 @@ use crate::support::client::Client;
 use crate::support::ports::reserved_address;
 use crate::support::process::{CLUSTER, broker};
 use crate::support::{eventually, poll, requests};
+use crate::validation::fixture::request;
 
 const EARLIEST_LOCAL: i64 = -4;
 const COMPACTED: &[(&str, &str)] =
@@ -39,12 +40,17 @@ const TOPICS: [(&str, &[(&str, &str)]); 4] = [
     ("tiered", TIERED),
 ];
 
+fn has_records(object: &Path) -> bool {
+    object.extension().is_some_and(|it| it == "log" || it == "pack")
+}
+
 #[test]
 fn restores_lost_cluster_through_crashes_until_independent() {
     let dir = shared_dir();
-    let old = Fixture::start_in_old_format(dir.path(), CLUSTER, "");
+    let old = Fixture::start(dir.path(), CLUSTER, "");
     write_records(&old);
     write_state(&old);
+    write_unpacked(&old);
     old.create("dropped", &[]);
     old.await_backup();
     old.nodes.client(1).delete(&["dropped"]);
@@ -53,7 +59,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     drop(old);
     let (source, key) = (dir.path().join(CLUSTER), dir.path().join("restore-key"));
     let objects = files(&source);
-    let segments = objects.iter().filter(|(path, _)| path.extension() == Some("log".as_ref()));
+    let segments = objects.iter().filter(|(path, _)| has_records(path));
     for (path, content) in segments.clone() {
         fs::write(path, vec![0; content.len()]).unwrap();
     }
@@ -74,7 +80,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     eventually(TIMEOUT, || new.nodes.stderr(0).contains("dropped (last in generation"));
     new.await_error("is corrupt");
     assert_eq!(new.nodes.client(1).leader("compacted"), None);
-    assert_eq!(new.leader("t").offset("t", -1), 5, "no segment is downloaded first");
+    assert_eq!(new.leader("large").offset("large", -1), 1, "no segment is downloaded first");
 
     (0..3).for_each(|id| new.nodes.kill(id));
     segments.for_each(|(path, content)| fs::write(path, content).unwrap());
@@ -127,14 +133,15 @@ fn retention_warning_of_held_restore_follows_configs_and_survives_restart() {
 #[test]
 fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     let dir = shared_dir();
-    let old = Fixture::start_in_old_format(dir.path(), CLUSTER, "");
+    let old = Fixture::start(dir.path(), CLUSTER, "");
     write_records(&old);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
     drop(old);
     let source = dir.path().join(CLUSTER);
-    let (data, hidden) = (source.join(CLUSTER).join("data"), dir.path().join("x"));
-    fs::rename(&data, &hidden).unwrap();
+    let mut hidden = files(&source);
+    hidden.retain(|path, _| has_records(path));
+    hidden.keys().for_each(|path| fs::remove_file(path).unwrap());
 
     // Broker 2 stops before it can get a record.
     let settings = format!("barnabas.restore.url=file://{}\n", source.display());
@@ -142,7 +149,7 @@ fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     new.await_phase("Serving");
     eventually(TIMEOUT, || new.nodes.stderr(0).contains("credentials are not restored"));
     assert_eq!(new.nodes.terminate(2), Some(0));
-    fs::rename(&hidden, &data).unwrap();
+    hidden.iter().for_each(|(path, content)| fs::write(path, content).unwrap());
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
     assert_eq!(new.nodes.terminate(1), Some(0));
     new.nodes.wipe(1);
@@ -317,6 +324,15 @@ fn write_records(cluster: &Fixture) {
     }
     cluster.leader("t").delete_records("t", 1);
     cluster.leader("emptied").delete_records("emptied", 5);
+}
+
+/// Writes a record that is too large for a pack to the topic `large`.
+fn write_unpacked(cluster: &Fixture) {
+    let topic = requests::topic("large", 1, 2, &[("max.message.bytes", "2000000")]);
+    cluster.nodes.client(1).create_all([topic]);
+    let produce = request("large", BatchOptions::default(), &[Some(&vec![7; 1_100_000])]);
+    let response = cluster.leader("large").call(11, &produce);
+    assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
 }
 
 /// Writes an open transaction, an ACL, a credential, a committed offset and a schema.

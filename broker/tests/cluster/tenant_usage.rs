@@ -25,7 +25,7 @@ fn limit_on_stored_bytes_survives_controller_failure() {
     let mut client = nodes.client(0);
     let feature = EXTENSIONS_FEATURE.to_owned();
     let update =
-        FeatureUpdateKey { feature, max_version_level: 1, upgrade_type: 1, allow_downgrade: false };
+        FeatureUpdateKey { feature, max_version_level: 2, upgrade_type: 1, allow_downgrade: false };
     let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
     eventually(TIMEOUT, || client.call(2, &request).error_code == ErrorCode::NONE);
     set_limit(&mut client, 3 * BATCH_BYTES);

@@ -7,6 +7,7 @@
 mod v0_2_0;
 mod v0_3_0;
 mod v0_4_0;
+mod v0_5_0;
 
 use std::path::Path;
 
@@ -14,11 +15,11 @@ use barnabas_records::Batches;
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::api::metadata::MetadataResponseTopic;
-use barnabas_wire::{ErrorCode, Records};
+use barnabas_wire::{ErrorCode, Records, Uuid};
 
 use crate::support::client::Client;
-use crate::support::requests;
 use crate::support::requests::TOPIC_RESOURCE;
+use crate::support::{now_ms, requests};
 use crate::{TIMEOUT, start};
 
 /// A directory of `barnabas-broker dev` at c054489, the first release, after SIGTERM: topic
@@ -75,6 +76,13 @@ fn values(client: &mut Client, name: &str, partition: i32) -> Vec<String> {
             return values;
         }
     }
+}
+
+/// Sends a batch that is a duplicate if the log remembers the source's producer 0.
+fn write(client: &mut Client, topic: &str) -> ErrorCode {
+    let batch = requests::record(requests::idempotent(0, 0), now_ms(), None, Some(b"local"));
+    let request = requests::produce(topic, Uuid::ZERO, 0, batch.to_bytes());
+    client.call(12, &request).responses[0].partition_responses[0].error_code
 }
 
 fn retention(client: &mut Client) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use barnabas_metadata::EXTENSIONS_LATEST as LATEST;
+use barnabas_metadata::EXTENSIONS_LEVEL as LATEST;
 use tempfile::TempDir;
 
 use crate::support::eventually;

@@ -278,7 +278,6 @@ const OPERATIONS: Section = &[
             ("delete kafkacluster", Skipped("it deletes the cluster that the other examples use")),
             ("helm uninstall", RunBy(Release)),
             ("finalizers", RunBy(Release)),
-            ("plaintext-nodes=true", RunBy(Kubernetes)),
         ],
     ),
     ("docs/security/network.md", &[("grep refused", Skipped("it needs a client that was denied"))]),
@@ -286,7 +285,6 @@ const OPERATIONS: Section = &[
     (
         "docs/security/teams.md",
         &[
-            ("patch kafkacluster", Skipped("the sample cluster already has extensions")),
             (
                 "--user app tenant usage",
                 Skipped("it needs a tenant namespace: the stage `cli` runs `tenant usage`"),

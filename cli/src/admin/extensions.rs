@@ -17,23 +17,20 @@ pub(crate) async fn note_extensions_level(
     let is_raised = cluster.extensions_level().await? == Some(0);
     if is_raised {
         changes.note(format!(
-            "the first {kind} raises {EXTENSIONS_FEATURE}: lower it before a rollback to an \
-             earlier release or to Apache Kafka"
+            "the first {kind} raises {EXTENSIONS_FEATURE}: lower it before a return to Apache Kafka"
         ));
     }
     Ok(is_raised)
 }
 
-/// An active controller of 0.3.0 or Kafka reports the extensions feature like a misspelled one.
-pub(crate) fn explain_old_controller(mut error: ClientError) -> ClientError {
+/// An active controller of Apache Kafka reports the extensions feature like a misspelled one.
+pub(crate) fn explain_kafka_controller(mut error: ClientError) -> ClientError {
     if let ClientError::Rejected(rejection) = &mut error
         && rejection.resource == EXTENSIONS_FEATURE
         && rejection.code == ErrorCode::INVALID_UPDATE_VERSION
     {
-        rejection.message = format!(
-            "{}; replace any Apache Kafka node, and upgrade any older than Barnabas 0.4.0",
-            rejection.message.trim_end_matches('.')
-        );
+        rejection.message =
+            format!("{}; replace any Apache Kafka node", rejection.message.trim_end_matches('.'));
     }
     error
 }
@@ -45,11 +42,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn suggests_upgrade_of_old_controller() {
+    fn suggests_replacing_kafka_controller() {
         let message = Some("invalid level 1.".to_owned());
         let result =
             Rejection::check(EXTENSIONS_FEATURE, ErrorCode::INVALID_UPDATE_VERSION, message);
-        let error = explain_old_controller(result.unwrap_err().into()).to_string();
-        assert!(error.contains("level 1; replace any Apache Kafka node, and upgrade"), "{error}");
+        let error = explain_kafka_controller(result.unwrap_err().into()).to_string();
+        assert!(error.contains("level 1; replace any Apache Kafka node"), "{error}");
     }
 }

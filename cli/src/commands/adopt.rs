@@ -118,7 +118,6 @@ impl Run {
                 }
             }
             Step::ReleaseOwners => owners::edit_all(scope, found, owners::release).await?,
-            Step::Fence => nodes::fence(scope).await?,
             Step::CreateCluster => create_cluster(scope, self.converted.cluster.take()).await?,
             Step::Node(id, step) => {
                 if let Some(node) = found.nodes.iter().find(|it| it.id == *id) {

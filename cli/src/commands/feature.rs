@@ -24,7 +24,7 @@ pub(crate) enum FeatureCommand {
     /// Raise feature levels.
     ///
     /// Nodes that do not support a level can no longer join the cluster. Raising
-    /// `metadata.version`, `kraft.version` or `barnabas.format.version` cannot be undone.
+    /// `metadata.version` or `kraft.version` cannot be undone.
     Upgrade {
         /// New levels, such as `share.version=2` or `metadata.version=4.4-IV2`.
         #[arg(required = true, value_name = "NAME=LEVEL", value_parser = parse_update)]

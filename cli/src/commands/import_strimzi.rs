@@ -20,8 +20,7 @@ pub(crate) struct ImportStrimzi {
     /// are read from the namespace selected by -n and --context.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
-    /// Also print a KafkaClusterLink that copies all topics and groups at the same offsets, and
-    /// enable `extensions` in the KafkaCluster.
+    /// Also print a KafkaClusterLink that copies all topics and groups at the same offsets.
     #[arg(long)]
     link: bool,
     /// Namespace in the link's source address (default: that of the Kafka resource).

@@ -27,7 +27,7 @@ pub(crate) enum LinkCommand {
     /// Start copying topics and group offsets from another cluster. The copies are read-only.
     ///
     /// The first link raises `barnabas.extensions.version`. Lower it again before you run Apache
-    /// Kafka or an earlier release in the cluster.
+    /// Kafka in the cluster.
     Create(Box<Create>),
     /// List links with their state and lag.
     List {

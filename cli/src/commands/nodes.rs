@@ -124,7 +124,7 @@ pub(crate) async fn drain(connection: &ConnectionArguments, drain: Drain) -> Res
             "cannot drain node {broker}: it is a controller and has no replicas"
         )));
     }
-    if !is_leaving || !drains_on_scale_down(&handle.cluster.data) {
+    if !is_leaving {
         handle.annotate(broker, REQUESTED, flags.dry_run).await?;
     }
     let result =
@@ -287,12 +287,6 @@ fn is_in_spec(cluster: &Value, node: i64) -> bool {
     })
 }
 
-/// Whether the operator empties leaving brokers by itself. Releases up to 0.2.0, which report no
-/// pool roles, do not.
-fn drains_on_scale_down(cluster: &Value) -> bool {
-    items(&cluster["status"]["nodePools"]).any(|pool| pool["roles"].is_array())
-}
-
 /// Returns the `Stalled` message if the drain needs user action. Unrelated stalls are ignored while
 /// replicas move. `is_late` means that the drain should have started by now.
 fn drain_blocker(cluster: &Value, broker: i64, is_late: bool) -> Option<&str> {
@@ -301,9 +295,7 @@ fn drain_blocker(cluster: &Value, broker: i64, is_late: bool) -> Option<&str> {
     let mut nodes = items(&cluster["status"]["nodes"]);
     let has_started = nodes.any(|node| node["id"] == broker && node["partitionsLeft"].is_number());
     let is_impossible = stalled["reason"] == IMPOSSIBLE
-        || stalled["reason"] == SCALE_DOWN_BLOCKED
-            && !is_in_spec(cluster, broker)
-            && drains_on_scale_down(cluster);
+        || stalled["reason"] == SCALE_DOWN_BLOCKED && !is_in_spec(cluster, broker);
     let is_stuck = if has_started { is_impossible } else { is_late };
     is_stuck.then_some(message)
 }
@@ -364,11 +356,10 @@ mod tests {
         };
         let stuck = cluster(json!(3), "DrainImpossible");
         assert_eq!(drain_blocker(&stuck, 2, false), Some("why"));
-        let moves = cluster(json!(3), "BrokersHoldReplicas");
-        assert_eq!(drain_blocker(&moves, 2, true), None, "replicas are still moving");
-        let mut leaving = moves.clone();
-        leaving["status"]["nodePools"] = json!([{"roles": ["broker"]}]);
-        assert_eq!(drain_blocker(&leaving, 2, false), Some("why"));
+        let mut moves = cluster(json!(3), "BrokersHoldReplicas");
+        assert_eq!(drain_blocker(&moves, 2, false), Some("why"));
+        moves["spec"]["nodePools"] = json!([{"replicas": 3}]);
+        assert_eq!(drain_blocker(&moves, 2, true), None, "another broker is leaving");
         let unseen = cluster(Value::Null, "NoBrokers");
         assert_eq!(
             drain_blocker(&unseen, 2, false),

@@ -125,16 +125,15 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
         Err(error) => return Box::pin(collect_tenant(&namespace, error, archive)).await,
     };
     let name = cluster.name_any();
-    // Older installations have neither the CRD nor the permission to list it.
     let schemas = cluster.data["spec"]["schemaRegistry"].is_object().then_some(KAFKA_SCHEMA);
-    let links = (cluster.data["spec"]["extensions"] == "Enabled").then_some(KAFKA_CLUSTER_LINK);
     let description = "the KafkaCluster";
     archive.add(
         "kubernetes/cluster.json",
         description,
         Ok(json(&[cluster], resources::custom_resource)),
     );
-    for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT].into_iter().chain(schemas).chain(links) {
+    let kinds = [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT, KAFKA_CLUSTER_LINK];
+    for kind in kinds.into_iter().chain(schemas) {
         let result = namespace
             .list_for_cluster(kind, &name)
             .await

@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 
 use self::definition::{Alteration, Definition, rules, shown_prefixes, with_definition};
 use crate::admin::acls;
-use crate::admin::extensions::{explain_old_controller, note_extensions_level};
+use crate::admin::extensions::{explain_kafka_controller, note_extensions_level};
 use crate::admin::usage::{self, MANAGED_PREFIX};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
@@ -49,7 +49,7 @@ pub(crate) enum TenantCommand {
     /// Create a tenant. Without --grant, it grants no access; ACLs do.
     ///
     /// The first tenant raises `barnabas.extensions.version`. Lower it again before you run Apache
-    /// Kafka or an earlier release in the cluster.
+    /// Kafka in the cluster.
     Create {
         /// Tenant name.
         name: String,
@@ -190,7 +190,7 @@ async fn create(cluster: &Cluster, tenant: &Tenant, grants: bool, dry_run: bool)
     let mut changes = Changes::new("created", dry_run);
     let raises_level = note_extensions_level(cluster, "tenant", &mut changes).await?;
     if !dry_run {
-        cluster.create_tenant(tenant).await.map_err(explain_old_controller)?;
+        cluster.create_tenant(tenant).await.map_err(explain_kafka_controller)?;
         await_visible(cluster, name, Some(tenant)).await;
     }
     notes.into_iter().for_each(|note| changes.note(note));

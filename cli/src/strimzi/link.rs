@@ -15,8 +15,10 @@ impl Conversion {
     /// `namespace` replaces that of `kafka` in the source's address.
     pub(crate) fn add_link(&mut self, kafka: &Object, namespace: Option<&str>) {
         let name = cluster_name(&kafka.name);
-        let mut clusters = self.resources.iter_mut().filter(|it| it["kind"] == "KafkaCluster");
-        let Some(cluster) = clusters.find(|it| it["metadata"]["name"] == name) else { return };
+        let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
+        if !clusters.any(|it| it["metadata"]["name"] == name) {
+            return;
+        }
         let (source, mut notes) = match source(kafka, namespace.unwrap_or(&kafka.namespace)) {
             Ok(found) => found,
             Err(reason) => {
@@ -24,7 +26,6 @@ impl Conversion {
                 return;
             }
         };
-        cluster["spec"]["extensions"] = json!("Enabled");
         let spec = json!({
             "clusterRef": {"name": name},
             "source": source,
@@ -114,7 +115,6 @@ mod tests {
         conversion.add_link(&kafka, None);
         assert!(conversion.failures[0].to_string().contains("--source-namespace"));
         conversion.add_link(&kafka, Some("old"));
-        assert_eq!(conversion.resources[0]["spec"]["extensions"], "Enabled");
         let link: KafkaClusterLinkSpec =
             serde_json::from_value(conversion.resources[1]["spec"].clone()).unwrap();
         assert_eq!(link.source.bootstrap_servers, "shop-kafka-bootstrap.old.svc:1");

@@ -92,20 +92,11 @@ pub(crate) fn declare_adoption_rules(schema: &mut Value) {
     }
 }
 
-fn layout_rules() -> [(String, String); 6] {
+fn layout_rules() -> [(String, String); 5] {
     let was_strimzi = IS_STRIMZI.replace("self", "oldSelf");
     let volume =
         |pool: &str| format!("(has({pool}.storage.volumeId) ? {pool}.storage.volumeId : -1)");
     [
-        // The operator of 0.4.0 starts no new cluster before it has stored its ID in the status.
-        (
-            format!(
-                "!has(self.status) || !has(self.status.clusterId) || \
-                 has(self.status.operatorVersion) || !{IS_STRIMZI} && \
-                 self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)"
-            ),
-            "the operator of 0.4 would ignore layout and allowPlaintext: upgrade it first",
-        ),
         (
             format!("{IS_STRIMZI} == {was_strimzi} || {IS_MISMATCHED}"),
             "layout cannot change, because it names the volumes and addresses: restore it",

@@ -1,16 +1,16 @@
 //! The feature levels of a cluster.
 
 pub use barnabas_metadata::feature::{METADATA_VERSION, MetadataVersion, SHARE_VERSION};
-pub use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LATEST, FormatVersion};
+pub use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL, FORMAT_FEATURE};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Whether the brokers use features that Apache Kafka lacks, such as tenants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Extensions {
-    /// `barnabas.extensions.version` is above 0.
+    /// Tenants are enforced, and links run.
     Enabled,
-    /// `barnabas.extensions.version` is 0.
+    /// Apache Kafka nodes can join the cluster.
     Disabled,
 }
 

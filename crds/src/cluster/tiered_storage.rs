@@ -177,7 +177,7 @@ impl Backup {
     /// The broker configs that the retention fields set.
     #[must_use]
     pub fn retention_configs(&self) -> BTreeMap<String, String> {
-        // 0 is the default of the configs that 0.3.0 rejects.
+        // 0 is the default, and writing it would restart existing pods.
         let count = |count: Option<i32>| count.filter(|it| *it > 0).map(i64::from);
         let [daily, deleted, recent, weekly] = BACKUP_RETENTION;
         let values = [

@@ -31,9 +31,6 @@ pub const BACKUP_RETENTION: [&str; 4] = [
     "barnabas.backup.weekly.generations",
 ];
 
-/// The last release in which [`BACKUP_RETENTION`] needs a restart.
-const LAST_WITH_STATIC_RETENTION: [u32; 3] = [0, 4, 0];
-
 /// The settable configs with the update mode `cluster-wide`, sorted by name.
 pub static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
     let is_cluster_wide = |name: &&str| {
@@ -52,22 +49,6 @@ pub fn is_dynamic(name: &str) -> bool {
 #[must_use]
 pub fn is_cluster_only(name: &str) -> bool {
     CLUSTER_ONLY.contains(&name) || BACKUP_RETENTION.contains(&name)
-}
-
-/// Whether brokers are known to accept [`BACKUP_RETENTION`] without a restart. `image` is `None`
-/// for the operator's default.
-#[must_use]
-pub fn has_dynamic_retention(image: Option<&str>) -> bool {
-    image.is_none_or(|it| tag_version(it) > Some(LAST_WITH_STATIC_RETENTION))
-}
-
-/// The version with which the tag of an image starts.
-#[must_use]
-pub fn tag_version(image: &str) -> Option<[u32; 3]> {
-    let (name, _) = image.split_once('@').unwrap_or((image, ""));
-    let (_, tag) = name.rsplit_once(':')?;
-    let numbers = tag.split(['-', '+']).next()?.split('.').map(|number| number.parse().ok());
-    numbers.collect::<Option<Vec<u32>>>()?.try_into().ok()
 }
 
 /// The synonyms that take precedence over a config, such as `log.roll.ms` for `log.roll.hours`.

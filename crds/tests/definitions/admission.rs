@@ -13,12 +13,13 @@ use serde_json::Value;
 
 use crate::support;
 
-/// The commits of 0.1.0 to 0.4.0.
-const RELEASES: [&str; 4] = [
+/// The commits of 0.1.0 to 0.5.0.
+const RELEASES: [&str; 5] = [
     "c0544891e4f86477130f96183547974ec6920500",
     "52bb32eba238251ec10320d81f4d1fa125578438",
     "3374f4dd8fae7a374976d91c6b1ca01aca3fea61",
     "c445cfe63427384f04c6e9b42d919ad7b0ff8bab",
+    "1e801af5016555f05472ee098d66c66af2257bc6",
 ];
 
 #[test]

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use barnabas_testkit::broker::CLUSTER_ID;
-use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::error::Result;
 use barnabas_testkit::{clients, ensure, process, repository};
 
 use super::target::Target;
@@ -17,11 +17,11 @@ const LAST: &str = "last";
 const VALUES: [&str; 4] = ["one", "two", "three", LAST];
 const STATEMENTS: [&str; 2] = ["CREATE TABLE a (id INT)", "CREATE TABLE b (id INT)"];
 
-/// Promotes a link at each extensions level. At level 1, follows the guide's repair for Debezium.
+/// Promotes a link, and reads its topics with other clients.
 ///
 /// # Errors
 ///
-/// Fails if a reader's records differ from the source's, or the repair has no effect.
+/// Fails if a reader's records differ from the source's.
 pub fn run(cli: &Path, broker: &Path) -> Result<()> {
     let source = Target::start_as(cli, broker, CLUSTER_ID, &[])?;
     for topic in [ORDERS, HISTORY] {
@@ -33,9 +33,7 @@ pub fn run(cli: &Path, broker: &Path) -> Result<()> {
     process::output(schema_history(&source)?.args(STATEMENTS))?;
 
     let target = Target::start(cli, broker, &[])?;
-    read_promoted(&source, &target).map_err(|error| target.explain(LINK, &error))?;
-    let target = Target::start(cli, broker, &[])?;
-    repair_history(&source, &target).map_err(|error| target.explain(LINK, &error))
+    read_promoted(&source, &target).map_err(|error| target.explain(LINK, &error))
 }
 
 fn read_promoted(source: &Target, target: &Target) -> Result<()> {
@@ -53,18 +51,6 @@ fn read_promoted(source: &Target, target: &Target) -> Result<()> {
         ensure!(read.lines().eq(&expected), "{name} read {read:?}");
     }
     Ok(())
-}
-
-fn repair_history(source: &Target, target: &Target) -> Result<()> {
-    target.cli("feature upgrade barnabas.extensions.version=1")?;
-    promote(source, target)?;
-    let failure = expect_history(target).err().context("Debezium ignores the control record")?;
-    ensure!(failure.to_string().contains("couldn't be recovered"), "{failure}");
-    let sources = repository().join("e2e/clients");
-    let mut producer = clients::jvm(&sources, "org.apache.kafka.tools.ConsoleProducer")?;
-    producer.args(["--bootstrap-server", &target.address(), "--topic", HISTORY]);
-    process::output_with_input(producer.args(["--property", "null.marker=NULL"]), b"NULL\n")?;
-    expect_history(target)
 }
 
 fn promote(source: &Target, target: &Target) -> Result<()> {

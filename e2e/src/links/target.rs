@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
-use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, Node, until};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::system::System;
@@ -48,6 +48,16 @@ impl Target {
         brokers: usize,
         configs: &[(&str, &str)],
     ) -> Result<Self> {
+        Self::start_with(cli, broker, brokers, configs, |node| node.set_cluster_id(cluster_id))
+    }
+
+    pub(super) fn start_with(
+        cli: &Path,
+        broker: &Path,
+        brokers: usize,
+        configs: &[(&str, &str)],
+        prepare: impl Fn(&mut Node),
+    ) -> Result<Self> {
         let system = System::Barnabas(broker.to_owned());
         let properties = [SETTINGS, configs].concat();
         let options = ClusterOptions {
@@ -57,7 +67,7 @@ impl Target {
             properties: &properties,
         };
         let cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
-            node.set_cluster_id(cluster_id);
+            prepare(node);
             Ok(())
         })?;
         cluster.await_brokers(brokers, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;

@@ -1,11 +1,11 @@
-//! Upgrades three nodes of 0.4.0, rolls them back and upgrades them again. They have a promoted
-//! link, an unfinished one and weekly backups.
+//! Upgrades three nodes of 0.5.0, rolls them back and upgrades them again. They start at format
+//! level 0 and extensions level 1, with a promoted link, an unfinished one and weekly backups.
 
 use std::path::Path;
 
 use barnabas_testkit::broker::CLUSTER_ID;
 use barnabas_testkit::cluster::until;
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_4_0};
+use barnabas_testkit::earlier_release::{EarlierRelease, FORMAT_0_RELEASE};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::system::System;
@@ -36,11 +36,17 @@ const RESTORED_CLUSTER_ID: &str = "bGluay1mcm9tLWJhY2t1cA";
 ///
 /// Fails if a record, an offset or the weekly backup is lost, or a link stops.
 pub fn run(cli: &Path, broker: &Path) -> Result<()> {
-    let old = EarlierRelease::build(V0_4_0)?.binaries().broker;
+    let old = EarlierRelease::build()?.binaries().broker;
     let dir = TempDir::with_prefix("barnabas-link-upgrade-")?;
     let url = bucket(&dir, "backups")?;
     let source = Target::start_as(cli, broker, CLUSTER_ID, &[])?;
-    let target = Target::start_nodes(cli, &old, TARGET_ID, 3, &[("barnabas.bucket.url", &url)])?;
+    let target = Target::start_with(cli, &old, 3, &[("barnabas.bucket.url", &url)], |node| {
+        node.set_cluster_id(TARGET_ID);
+        node.set_release_version(FORMAT_0_RELEASE);
+    })?;
+    until("the extensions are enabled", TIMEOUT, || {
+        target.cli("feature upgrade barnabas.extensions.version=1").map(|_| None)
+    })?;
     let mut test = Upgrade { source, target, values: Default::default(), steps: Vec::new() };
     let outcome = test.check(&System::Barnabas(old), &System::Barnabas(broker.to_owned()));
     outcome.map_err(|error| test.target.explain(UNFINISHED, &error))?;
@@ -50,7 +56,7 @@ pub fn run(cli: &Path, broker: &Path) -> Result<()> {
     let listed: Value = serde_json::from_str(&listed)?;
     let rows = listed["backups"].as_array().into_iter().flatten();
     let generations: Vec<u64> = rows.filter_map(|it| it["generation"].as_u64()).collect();
-    ensure!(generations.contains(&1), "the weekly backup of 0.4.0 is gone: {listed}");
+    ensure!(generations.contains(&1), "the weekly backup of 0.5.0 is gone: {listed}");
     for &generation in &generations {
         test.source.cli(&format!("backup verify {url} --generation={generation}"))?;
         let (own, number) = (bucket(&dir, &generation.to_string())?, generation.to_string());
@@ -98,14 +104,16 @@ impl Upgrade {
             node.append_configs(&BACKUPS.map(str::to_owned))?;
         }
         let steps =
-            [("0.4.0", old), ("upgraded", new), ("rolled back", old), ("upgraded again", new)];
+            [("0.5.0", old), ("upgraded", new), ("rolled back", old), ("upgraded again", new)];
         for (name, system) in steps {
             self.target.cluster.roll(system, &TOPICS)?;
             self.step(name, false)?;
         }
-        until("the extensions level is raised", TIMEOUT, || {
-            self.target.cli("feature upgrade barnabas.extensions.version=2").map(|_| None)
-        })?;
+        let levels: Value = serde_json::from_str(&self.target.cli("feature list --output=json")?)?;
+        let levels = levels.as_array().into_iter().flatten();
+        let own = levels.filter(|it| it["name"].as_str().is_some_and(|it| it.starts_with("barn")));
+        let own: Vec<_> = own.map(|it| &it["level"]).collect();
+        ensure!(own == [2, 1], "the levels of the extensions and the format are {own:?}");
         self.target.link(&["promote", UNFINISHED, "--wait", "2m"])?;
         self.target.await_end(UNFINISHED, 0, self.source.connect()?.end_offset(UNFINISHED, 0)?)?;
         self.step("promoted", true)

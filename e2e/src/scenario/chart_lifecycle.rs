@@ -197,7 +197,7 @@ spec:
 }
 
 /// Checks that the chart provides the CRDs and RBAC rules for Kafka Connect. Starts no worker.
-pub(super) fn check_connect_permissions(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
+fn check_connect_permissions(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
     fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaConnect

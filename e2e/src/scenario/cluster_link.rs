@@ -20,8 +20,8 @@ use crate::frameworks::word_count::{INPUT, OUTPUT, PARTITIONS, WORDS, line, veri
 use crate::frameworks::{self, TIMEOUT};
 
 const CLUSTER: &str = "events";
-const CLUSTER_SPEC: &str = "  extensions: Enabled
-  config: {offsets.topic.num.partitions: 3, transaction.state.log.num.partitions: 3}
+const CLUSTER_SPEC: &str =
+    "  config: {offsets.topic.num.partitions: 3, transaction.state.log.num.partitions: 3}
 ";
 /// The source's default, which differs from the target's.
 const RETENTION_MS: &str = "2592000000";

@@ -279,9 +279,6 @@ impl<'a> Walkthrough<'a> {
     fn annotate_cluster(&self, drain: &Block) -> Result<()> {
         let printed = self.shell.run(&drain.text)?;
         ensure!(printed.contains("annotated"), "drain-2: {printed:?}");
-        let page = Page::open("docs/operations/upgrade.md", DocTest::Kubernetes)?;
-        let printed = page.run_last(&self.shell, "plaintext-nodes=true")?;
-        ensure!(printed.contains("annotated"), "plaintext-nodes: {printed:?}");
         Ok(())
     }
 

@@ -1,12 +1,10 @@
-//! Adds authenticated listeners to a cluster with plaintext between nodes, as in the first release,
-//! which enables mTLS between the nodes. Runs under load with an operator outage, then removes the
-//! plaintext listener.
+//! Adds authenticated listeners to an open cluster, under load and with an operator outage. Then
+//! removes the plaintext listener.
 
 use std::process::Command;
 use std::time::Duration;
 
 use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::PLAINTEXT_NODES;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::{clients, ensure, process};
@@ -20,17 +18,11 @@ use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, ensure_always_ready};
 
 const CLUSTER: &str = "opened";
-/// Restarts per node: to accept TLS, to use it, and to require it.
-const ROLLS: usize = 3;
 /// Timeout for all restarts, including the operator outage.
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(1_200);
 
-/// Three rolling updates under load, then one more.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
-    let open = cluster_with_pools(CLUSTER, THREE_NODE_POOL)
-        .replace(&format!("{{name: {CLUSTER}}}"), &metadata);
-    fixture.apply(&open)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
@@ -51,9 +43,9 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let took = fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
     brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
-    fixture.log(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
+    fixture.log(&format!("secured after {took:.0} s, longest wait {wait:.2} s"));
     brokers.verify(load)?;
-    PodHistory::from_events(&pods.finish()?).ensure_each_replaced(3, &(ROLLS..=ROLLS))?;
+    PodHistory::from_events(&pods.finish()?).ensure_each_replaced(3, &(1..=1))?;
     ensure_always_ready(&states.finish()?)?;
 
     fixture.apply(&topic_manifest(CLUSTER, "orders", "  partitions: 1\n"))?;

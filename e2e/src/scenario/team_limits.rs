@@ -28,7 +28,7 @@ const RECORD_BYTES: u64 = 1_010;
 const REQUEST_BYTES: u64 = 1_000_000;
 
 pub(super) fn run(owner: &Fixture<'_>) -> Result<()> {
-    owner.apply(&(cluster_with(CLUSTER, LISTENER, THREE_NODE_POOL) + "  extensions: Enabled\n"))?;
+    owner.apply(&cluster_with(CLUSTER, LISTENER, THREE_NODE_POOL))?;
     owner.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     owner.in_sibling("shop", |shop| {
         owner.in_sibling("ops", |ops| {

@@ -27,7 +27,7 @@ pub(super) struct Tenant<'a> {
 }
 
 impl<'a> Tenant<'a> {
-    /// Grants four partitions and creates the user `app`, with only the fields of release 0.3.0.
+    /// Grants four partitions and creates the user `app`.
     pub(super) fn onboard(&self) -> Result<User<'a>> {
         self.grant("shop", json!({"limits": {"partitions": 4}}))?;
         self.apply_user("app", &["Read", "Write"])?;
@@ -72,12 +72,9 @@ impl<'a> Tenant<'a> {
 
     /// Opts in, and creates [`CREATED`] as `app`. At least two partitions must be unused.
     pub(super) fn use_create(&self, app: &User<'_>) -> Result<()> {
-        self.patch_grant(&json!({"allowTopicAdmin": true}))?;
         self.apply_user("app", &["Read", "Write", "Create"])?;
         self.shop.await_rejected("kafkauser/app", "AclOperation")?;
-        self.owner.patch_spec(self.cluster, &json!({"extensions": "Enabled"}))?;
-        self.owner.await_reconciled(self.cluster, 3 * READY_TIMEOUT)?;
-        self.await_extensions("Enabled")?;
+        self.patch_grant(&json!({"allowTopicAdmin": true}))?;
         self.shop.await_ready("kafkauser/app")?;
         let mut client = self.connect(app)?;
         self.eventually("the user creates a topic", || {

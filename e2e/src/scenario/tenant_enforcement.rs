@@ -28,19 +28,14 @@ pub(super) fn run(owner: &Fixture<'_>) -> Result<()> {
         let app = tenant.onboard()?;
         removes_pinned_pool(&tenant, &app)?;
         rejects_adoption(&tenant)?;
-        let access = tenant.access()?;
+        let (access, pod) = (tenant.access()?, owner.pod_uid(CLUSTER)?);
         tenant.use_create(&app)?;
         limits_stored_bytes(&tenant, &app)?;
 
         owner.patch_spec(CLUSTER, &json!({"extensions": "Disabled"}))?;
         tenant.await_extensions("Disabled")?;
-        tenant.eventually("the broker restarts without the Secret of links", || {
-            let path = "jsonpath={.spec.volumes[*].name}";
-            let volumes = owner.kubectl(&["get", &format!("pod/{CLUSTER}-main-0"), "-o", path])?;
-            ensure!(!volumes.contains("links"), "the pod has the volumes {volumes}");
-            Ok(())
-        })?;
         owner.await_reconciled(CLUSTER, READY_TIMEOUT)?;
+        ensure!(owner.pod_uid(CLUSTER)? == pod, "the broker has restarted");
         tenant.ensure_access(&access)?;
         tenant.ensure_create_revoked(&app)?;
         tenant.eventually("the limit on stored bytes ends", || app.send(CREATED, "more\n"))

@@ -1,5 +1,5 @@
-//! Upgrades three nodes of 0.3.0, rolls them back, upgrades them again and raises their format
-//! version. Tiered storage, backups, the sweeper and KIP-848 groups run throughout.
+//! Upgrades three nodes of 0.5.0 at format level 0, rolls them back and upgrades them again.
+//! Tiered storage, backups, the sweeper and KIP-848 groups run throughout.
 
 use std::fs;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_3_0};
+use barnabas_testkit::earlier_release::{EarlierRelease, FORMAT_0_RELEASE};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::process::{self, ChildGuard};
 use barnabas_testkit::system::System;
@@ -40,16 +40,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 ///
 /// # Errors
 ///
-/// Fails if a member loses its assignment, a restore has wrong records or offsets, or 0.3.0 reads
-/// the new catalog.
+/// Fails if a member loses its assignment, or a restore has wrong records or offsets.
 pub fn run(cli: &Path, broker: &Path) -> Result<()> {
-    let old = System::Barnabas(EarlierRelease::build(V0_3_0)?.binaries().broker);
+    let old = System::Barnabas(EarlierRelease::build()?.binaries().broker);
     let new = System::Barnabas(broker.to_owned());
     let bucket = TempDir::with_prefix("barnabas-bucket-")?;
     let mut properties = bucket_properties(&directory(bucket.path())?);
     properties.extend(PROPERTIES.split_whitespace().map(str::to_owned));
     let options = ClusterOptions::three_nodes(&old).with_properties(&INTERVALS);
-    let cluster = Cluster::start_with(&options, |node| node.append_configs(&properties))?;
+    let cluster = Cluster::start_with(&options, |node| {
+        node.set_release_version(FORMAT_0_RELEASE);
+        node.append_configs(&properties)
+    })?;
     let mut test = Upgrade { cli, members: Vec::new(), cluster, bucket, steps: Vec::new() };
     let outcome = test.check(&old, &new);
     outcome.map_err(|error| test.cluster.with_log_tails(&error))
@@ -75,21 +77,14 @@ impl Upgrade<'_> {
     fn check(&mut self, old: &System, new: &System) -> Result<()> {
         self.cluster.create_topic("tiered", 1, &requests::pairs(TIERED).collect::<Vec<_>>())?;
         self.cluster.create_topic("local", 1, &[])?;
-        self.step("0.3.0")?;
+        self.step("0.5.0")?;
         self.roll(new)?;
         let upgraded = self.step("upgraded")?;
         self.roll(old)?;
         self.step("rolled back")?;
-        self.restore(old, upgraded).context("0.3.0")?;
+        self.restore(old, upgraded).context("0.5.0")?;
         self.roll(new)?;
         self.step("upgraded again")?;
-
-        poll("the format version is raised", || {
-            let line = "feature upgrade barnabas.format.version=1";
-            process::output(&mut self.command(&self.cluster, line)).map(drop)
-        })?;
-        self.step("new format")?;
-        self.expect_rejection(old)?;
         let retained = self.restore_all(new)?;
         let has_all = self.steps.iter().all(|it| retained.contains(&it.generation));
         ensure!(has_all, "only the generations {retained:?} are left");
@@ -168,18 +163,6 @@ impl Upgrade<'_> {
         })
     }
 
-    fn expect_rejection(&self, old: &System) -> Result<()> {
-        let dir = TempDir::with_prefix("barnabas-restored-")?;
-        let restored = self.start_restore(old, dir.path(), None)?;
-        poll("0.3.0 rejects the catalog", || {
-            let status = restored.node(0)?.status("/restore")?;
-            let error = status["error"].as_str().unwrap_or_default();
-            let is_rejected = error.contains("catalog.json: format version 2 is not supported");
-            ensure!(is_rejected && status["phase"] == "Pending", "{status}");
-            Ok(())
-        })
-    }
-
     /// Verifies and restores the retained generations, and returns their numbers.
     fn restore_all(&self, system: &System) -> Result<Vec<u64>> {
         let bucket = cli_arguments(&directory(self.bucket.path())?);
@@ -200,22 +183,17 @@ impl Upgrade<'_> {
 
     fn restore(&self, system: &System, generation: u64) -> Result<()> {
         let dir = TempDir::with_prefix("barnabas-restored-")?;
-        let restored = self.start_restore(system, dir.path(), Some(generation))?;
+        let restored = self.start_restore(system, dir.path(), generation)?;
         let outcome = self.compare(&restored, generation);
         outcome
             .context(format!("generation {generation}"))
             .map_err(|it| restored.with_log_tails(&it))
     }
 
-    fn start_restore(
-        &self,
-        system: &System,
-        dir: &Path,
-        generation: Option<u64>,
-    ) -> Result<Cluster> {
+    fn start_restore(&self, system: &System, dir: &Path, generation: u64) -> Result<Cluster> {
         let mut properties = bucket_properties(&directory(&dir.join("bucket"))?);
         properties.extend(restore_properties(&directory(self.bucket.path())?));
-        properties.extend(generation.map(|it| format!("barnabas.restore.generation={it}")));
+        properties.push(format!("barnabas.restore.generation={generation}"));
         let settings = [INTERVALS, RESTORED_PROPERTIES].concat();
         let options = ClusterOptions { brokers: 1, ..ClusterOptions::three_nodes(system) };
         Cluster::launch(&options.with_properties(&settings), dir, |node| {

@@ -12,8 +12,6 @@ spec:
     port: 9093
     tls: true
     authentication: {type: scram-sha-512}
-  # Lets the brokers enforce KafkaTenants.
-  extensions: Enabled
   schemaRegistry: {}
   # Teams sign in as their KafkaUsers. create-topic shows the KafkaTopic to commit.
   console: {listener: secure, actions: [create-topic]}

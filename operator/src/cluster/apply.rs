@@ -196,14 +196,11 @@ async fn apply_to_kafka(
         AdminRequest::RaiseMetadataVersion(version) => {
             (Some("UpgradingMetadataVersion"), admin.raise_metadata_version(*version).await)
         }
-        AdminRequest::RaiseFormatVersion(level) => {
-            (Some("UpgradingFormatVersion"), admin.raise_format_version(*level).await)
-        }
         AdminRequest::MakeQuorumDynamic => {
             (Some("UpgradingQuorum"), admin.make_quorum_dynamic().await)
         }
-        AdminRequest::SetExtensionsLevel(level) => {
-            (Some("SettingExtensions"), admin.set_extensions_level(*level).await)
+        AdminRequest::DisableExtensions => {
+            (Some("SettingExtensions"), admin.set_extensions_level(0).await)
         }
         AdminRequest::SetDefaultQuotas { change, exempt } => {
             (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)

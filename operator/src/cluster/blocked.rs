@@ -13,7 +13,6 @@ use super::plan::nodes::nodes;
 use super::plan::quorum::formed_before;
 use super::plan::step::PlanStep;
 use super::plan::{client_hold, hibernation, objects};
-use super::preflight::image;
 use super::retry::with_backoff;
 use super::state::ClusterState;
 use super::state::holds::Held;
@@ -70,7 +69,6 @@ pub(super) async fn hibernate(
     earlier: StepFailures,
 ) -> Result<Next, Error> {
     update_ca_owner(&context.client, spec).await?;
-    Box::pin(image::discard(context, cluster, spec, &state.observed)).await?;
     let steps = hibernation::steps(spec, &state.observed);
     let failures = execute(context, cluster, &steps, spec, &state.observed).await?.or(earlier);
     let failures =
@@ -91,6 +89,7 @@ fn availability(
         StatusInputs { observed, nodes: &nodes(&target, observed), live: state.live.as_ref() };
     let now = status::status(&target, &inputs);
     let mut status = cluster.status.clone().unwrap_or_default();
+    status.unclean_elections = state.has_unclean_topic.or(status.unclean_elections);
     for pool in &mut status.node_pools {
         if let Some(now) = now.node_pools.iter().find(|it| it.name == pool.name) {
             (pool.replicas, pool.ready_replicas, pool.updated_replicas) =

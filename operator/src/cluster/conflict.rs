@@ -113,16 +113,6 @@ pub(crate) enum Conflict {
         /// The validation error.
         why: CertificateError,
     },
-    /// The image does not support TLS listeners.
-    #[error(
-        "image {image} does not support TLS, so brokers would not start with a TLS listener: \
-         specify a newer image. If the tag now points to a newer image, restart the brokers with \
-         kubectl rollout restart"
-    )]
-    OldImage {
-        /// Name of the image.
-        image: String,
-    },
     /// `spec.clusterId` is not the ID of the existing data.
     #[error("the volumes belong to cluster {actual}: set spec.clusterId to that ID, or remove it")]
     ClusterId { actual: String },
@@ -194,7 +184,6 @@ impl Conflict {
             }
             Self::ClusterId { .. } => Reason::ClusterIdMismatch,
             Self::MissingVolume { .. } => Reason::VolumeMissing,
-            Self::OldImage { .. } => Reason::ImageTooOld,
             Self::Moved { .. } => Reason::DisksOfAnotherCluster,
             Self::Renumbered { .. } => Reason::DisksOfOtherNodes,
             Self::Abandoned { .. } => Reason::PoolHasDisks,

@@ -9,6 +9,7 @@ mod kafka;
 mod network;
 mod operator;
 mod protocol;
+mod releases;
 mod rules;
 mod secrets;
 mod tests;

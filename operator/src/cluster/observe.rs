@@ -18,7 +18,7 @@ pub(crate) mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_crds::KafkaCluster;
+use barnabas_crds::{KafkaCluster, KafkaClusterLink};
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod, Service};
@@ -34,7 +34,7 @@ use super::plan::objects::has_drifted;
 use super::resources::endpoints::LISTENER;
 use super::resources::pod::waits_for_rack;
 use super::resources::{
-    CLUSTER_ID, QUORUM_FORMED, bucket_check, image_check, labels, names, pool_names, routes,
+    CLUSTER_ID, QUORUM_FORMED, bucket_check, labels, names, pool_names, routes,
 };
 use super::spec::Spec;
 use super::spec::rollout::record_name;
@@ -119,7 +119,6 @@ async fn read_state(
     if spec.bucket.is_some() || had_bucket {
         names.extend(bucket_check::names(spec));
     }
-    names.push((api::<Pod>(), image_check::pod_name(spec)));
     // Removed pools are only known by their StatefulSets and PVCs.
     let with_claims: BTreeSet<&str> =
         observed.claims.keys().filter_map(|it| Some(volumes::parse_claim(it)?.0)).collect();
@@ -158,6 +157,20 @@ async fn read_state(
     Ok(observed)
 }
 
+/// Reads the KafkaClusterLinks of the cluster.
+async fn links(client: &Client, spec: &Spec) -> kube::Result<Vec<KafkaClusterLink>> {
+    let api: Api<KafkaClusterLink> = Api::namespaced(client.clone(), &spec.namespace);
+    let mut links = match api.list(&ListParams::default()).await {
+        // The CRD is optional.
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
+        links => links?.items,
+    };
+    links.retain(|it| {
+        it.spec.cluster_ref.name == spec.name && it.metadata.deletion_timestamp.is_none()
+    });
+    Ok(links)
+}
+
 /// Reads what the pods depend on, and why they cannot start.
 async fn read_surroundings(
     client: &Client,
@@ -171,7 +184,10 @@ async fn read_surroundings(
         observed.hosts =
             hosts(client, spec.layout.node_address_types(), observed.pods.values()).await?;
     }
-    observed.egress = egress::read(client, spec, running).await?;
+    let links = links(client, spec).await?;
+    observed.has_links =
+        links.iter().any(|it| it.status.as_ref().is_none_or(|it| it.cutover.is_none()));
+    observed.egress = egress::read(client, spec, running, &links).await?;
     observed.rejected_pods =
         events::rejected_pods(client, namespace, &observed.stateful_sets).await?;
     observed.claim_errors = events::claim_errors(client, namespace, &observed.claims).await?;

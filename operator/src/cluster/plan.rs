@@ -23,6 +23,7 @@ pub(crate) mod maintenance;
 pub(crate) mod metadata_version;
 mod min_isr;
 pub(crate) mod moves;
+pub(crate) mod node_tls;
 pub(crate) mod nodes;
 pub(crate) mod objects;
 mod pod_change;
@@ -44,7 +45,6 @@ pub(crate) mod scale;
 mod scaling;
 pub(crate) mod schedule;
 pub(crate) mod step;
-pub(crate) mod tls_migration;
 pub(crate) mod unbound_claims;
 pub(crate) mod voters;
 
@@ -132,9 +132,9 @@ fn proposals(
     all.push(min_isr::propose(target, live));
     all.push(dynamic_config::propose(target, state, unsettled.is_empty()));
     all.push(metadata_version::propose(target, nodes, live, unsettled.is_empty()));
-    all.push(Proposal::housekeeping(extensions::step(target, nodes, live, unsettled.is_empty())));
+    all.push(Proposal::housekeeping(extensions::step(target, live)));
 
-    let quotas = quotas::request(target, live).or_else(|| quotas::exemption(target, live));
+    let quotas = quotas::request(target, live).or_else(|| quotas::exemption(live));
     all.push(Proposal::housekeeping(quotas.map(PlanStep::Kafka)));
     all.extend(healing::propose(target, state));
     let leaving = cordon::admitted(target, state);

@@ -1,10 +1,9 @@
-//! Checks new bucket settings and [`image`]s before any node gets them.
+//! Checks new bucket settings before any node gets them.
 //!
 //! The operator never connects to a bucket: a pod does, with the brokers' identity.
 
 mod ca_keys;
 mod decision;
-pub(super) mod image;
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::RestorePhase;

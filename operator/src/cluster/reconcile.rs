@@ -9,7 +9,7 @@ use kube::runtime::controller::Action as Next;
 use tokio::time::Instant;
 
 use super::apply::{StepFailures, execute, still_rolling};
-use super::checks::{check_and_admit, issue_first_certificates};
+use super::checks::check_and_admit;
 use super::client_hold::release_clients;
 use super::history::History;
 use super::observe::brokers::query_brokers;
@@ -156,7 +156,6 @@ async fn advance(
     state.healing = observe::healing::read(context, admitted, &state.observed).await;
     discard_probe_topic(&admin, state).await;
     state.usage = observe::usage::snapshot(context, cluster, admitted, state);
-    Box::pin(issue_first_certificates(context, cluster, admitted, state)).await?;
     let desired = match admitted.desired_state(state) {
         Ok(desired) => desired,
         Err(conflict) => {

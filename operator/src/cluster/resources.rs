@@ -24,7 +24,6 @@ pub(crate) mod egress;
 pub(crate) mod endpoints;
 pub(crate) mod headless_service;
 pub(crate) mod http_apis;
-pub(crate) mod image_check;
 mod ingresses;
 pub(crate) mod labels;
 pub(crate) mod listeners;
@@ -45,7 +44,7 @@ pub(crate) use config_map::{
 };
 pub(crate) use quorum::{static_voters, voter_listener};
 pub(crate) use security::{
-    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,
+    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, TlsStage, keystore_file, stage_of, truststore_file,
 };
 
 /// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.
@@ -166,14 +165,10 @@ pub(crate) fn metadata(spec: &Spec, name: &str, pool: Option<&Pool>) -> ObjectMe
     }
 }
 
-/// Hides from the operator of 0.4.0 that an object is the cluster's. That operator then finds its
-/// name taken, and changes no pod, volume or Service. The object outlives the cluster.
-pub(crate) fn fence(metadata: &mut ObjectMeta) {
+/// Lets an object outlive the cluster.
+pub(crate) fn retain(metadata: &mut ObjectMeta) {
     metadata.owner_references = None;
-    let all = metadata.labels.get_or_insert_default();
-    all.remove(labels::INSTANCE);
-    let cluster = all.remove(labels::CLUSTER);
-    all.extend(cluster.map(|name| (labels::FENCED.to_owned(), name)));
+    metadata.labels.get_or_insert_default().remove(labels::INSTANCE);
 }
 
 /// Adds the user's labels and annotations. The operator's take precedence.

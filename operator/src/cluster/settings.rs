@@ -78,6 +78,7 @@ mod tests {
                 "listeners": [{"name": "clients", "port": 9092}],
                 "http_apis": [[8082, "clients", false]], "bucket": spec.bucket,
                 "topology_key": "topology.kubernetes.io/zone", "plaintext_nodes": false,
+                "runs_links": true,
             },
             "pools": {"brokers": {
                 "resources": spec.pools[0].resources, "template": {}, "rack": null, "config": {},
@@ -86,7 +87,6 @@ mod tests {
         });
         assert_eq!(NodeSettings::of(&spec).annotation(&spec.pools[0]), stored.to_string());
         stored["shared"]["console"] = json!({"listener": "clients"});
-        stored["shared"]["runs_links"] = json!(true);
         let record: NodeSettings = serde_json::from_value(stored.clone()).unwrap();
         assert_eq!(json!(record), stored);
         assert!(record.restore(&spec).console().is_some());

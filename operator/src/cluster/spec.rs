@@ -16,8 +16,8 @@ use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
     APPROVE, Adoption, Authorization, AutoExpand, BalancingMode, Console, DefaultUserQuotas,
     Extensions, HttpApi, ImagePullPolicy, Layout, Listener, ListenerAuthentication, ListenerType,
-    Maintenance, NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, RestorePhase, Role,
-    Rollout, SelfHealing, ServiceMetadata,
+    Maintenance, NetworkPolicyMode, NodePool, PodMetadata, RestorePhase, Role, Rollout,
+    SelfHealing, ServiceMetadata,
 };
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -91,42 +91,6 @@ pub(crate) struct Defaults {
     pub operator_namespace: Option<String>,
 }
 
-/// A stage of the inter-node migration from plaintext to mutual TLS. Adjacent stages interoperate.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum TlsStage {
-    /// Plaintext only.
-    #[default]
-    Plaintext,
-    /// Nodes connect with plaintext and also accept TLS.
-    AcceptsTls,
-    /// Nodes connect with TLS and also accept plaintext.
-    PrefersTls,
-    /// TLS only.
-    TlsOnly,
-}
-
-impl TlsStage {
-    /// Returns the next stage towards TLS.
-    #[must_use]
-    pub(crate) fn after(self) -> Self {
-        match self {
-            Self::Plaintext => Self::AcceptsTls,
-            Self::AcceptsTls => Self::PrefersTls,
-            Self::PrefersTls | Self::TlsOnly => Self::TlsOnly,
-        }
-    }
-
-    /// Returns the next stage towards plaintext.
-    #[must_use]
-    pub(crate) fn before(self) -> Self {
-        match self {
-            Self::Plaintext | Self::AcceptsTls => Self::Plaintext,
-            Self::PrefersTls => Self::AcceptsTls,
-            Self::TlsOnly => Self::PrefersTls,
-        }
-    }
-}
-
 /// A cluster's spec, with defaults applied. Dereferences to its `settings`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Spec {
@@ -146,8 +110,8 @@ pub(crate) struct Spec {
     pub assigned_users: bool,
     /// Annotations of the nodes' ServiceAccount.
     pub account_annotations: BTreeMap<String, String>,
-    /// Set by the admission, if the cluster has a bucket.
-    pub backup_retention: Option<Box<bucket::BackupRetention>>,
+    /// The requested retention of backups, which the config files may lack. Set by the admission.
+    pub backup_retention: Option<BTreeMap<String, String>>,
     /// Name of the Secret with the user-provided parent CA.
     pub parent_ca_secret: Option<String>,
     /// Quotas for users without their own.
@@ -162,10 +126,8 @@ pub(crate) struct Spec {
     pub self_healing: SelfHealing,
     /// The requested `metadata.version`.
     pub metadata_version: Option<String>,
-    /// The requested level of `barnabas.format.version`.
-    pub format_version: Option<i16>,
-    /// The requested state of `barnabas.extensions.version`.
-    pub extensions: Option<Extensions>,
+    /// Whether `barnabas.extensions.version` is to be lowered.
+    pub disables_extensions: bool,
     /// Whether `spec.rack` is set.
     pub rack_configured: bool,
     /// Whether the operator manages the NetworkPolicy.
@@ -312,11 +274,6 @@ impl Spec {
         self.listeners.iter().any(Listener::has_tls)
             || self.has_users()
             || self.layout.requires_node_tls()
-    }
-
-    /// Whether the operator of 0.4.0 would format the volumes or open a listener.
-    pub(crate) fn is_unsafe_for_0_4(&self) -> bool {
-        self.layout.is_strimzi() || self.listeners.iter().any(Listener::is_sasl_plaintext)
     }
 
     /// Whether any listener authenticates clients, which enables ACLs.
@@ -488,8 +445,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         approved_plan: raw.annotations().get(APPROVE).cloned(),
         self_healing: spec.self_healing.clone().unwrap_or_default(),
         metadata_version: spec.metadata_version.clone(),
-        extensions: spec.extensions.filter(|_| !is_restoring(raw)),
-        format_version: spec.format_version.and_then(|level| level.try_into().ok()),
+        disables_extensions: spec.extensions == Some(Extensions::Disabled) && !is_restoring(raw),
         rack_configured: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),
         operator_namespace: defaults.operator_namespace.clone(),
@@ -529,17 +485,10 @@ fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
             .as_ref()
             .map_or(spec.effective_layout().rack_label(), |rack| &rack.topology_key)
             .to_owned(),
-        plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
-        runs_links: runs_links(raw),
+        plaintext_nodes: false,
+        runs_links: true,
         authorization: spec.effective_authorization(),
     }
-}
-
-/// Links can exist until the level is lowered. Without the field, a level that the CLI has raised
-/// must not restart the brokers.
-fn runs_links(raw: &KafkaCluster) -> bool {
-    let current = raw.status.as_ref().and_then(|it| it.extensions).filter(|_| !is_restoring(raw));
-    raw.spec.extensions.is_some_and(|it| [Some(it), current].contains(&Some(Extensions::Enabled)))
 }
 
 /// Whether a restore is writing the metadata, which includes the level of the extensions.

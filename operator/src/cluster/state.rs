@@ -39,8 +39,6 @@ pub(crate) struct ClusterState {
     pub peers: PeerReports,
     /// What the nodes report about the bucket.
     pub bucket: bucket::BucketReports,
-    /// Whether nodes must stay on plaintext because certificates cannot be issued.
-    pub lacks_certificates: bool,
     /// Whether the nodes' certificate Secret could not be updated.
     pub has_stale_certificates: bool,
     /// How long all broker queries have been failing.

@@ -79,6 +79,8 @@ pub(crate) fn status(target: &Target, inputs: &StatusInputs<'_>) -> KafkaCluster
         certificate_expires: None,
     });
     let quorum_formed = target.quorum_formed || formed(inputs);
+    let levels =
+        inputs.live.and_then(|it| it.own_levels.as_ref().filter(|_| it.metadata_levels.is_some()));
     KafkaClusterStatus {
         // If `spec.clusterId` is removed early, a new quorum must not take over its ID.
         cluster_id: (quorum_formed || target.requested_id.is_none()).then(|| target.id.clone()),
@@ -89,12 +91,9 @@ pub(crate) fn status(target: &Target, inputs: &StatusInputs<'_>) -> KafkaCluster
         rest_proxy: http_apis::status(target, inputs.observed, HttpApiKind::PROXY),
         console: http_apis::status(target, inputs.observed, HttpApiKind::CONSOLE),
         metadata_version: metadata_version::status(inputs.live),
-        format_version: inputs
-            .live
-            .and_then(|it| it.format_levels.as_ref())
-            .map(|it| it.current.into()),
-        extensions: extensions::status(inputs.live),
-        extensions_level: extensions::level(inputs.live).map(i32::from),
+        format_version: levels.map(|it| it.format.into()),
+        extensions: levels.map(|it| extensions::status(target, it)),
+        extensions_level: levels.map(|it| it.extensions.into()),
         default_user_quotas: Some(quotas::status(target, inputs.live)),
         node_pools: pools,
         nodes,

@@ -11,7 +11,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyEgressRule;
 use super::disruption_budget::Budget;
 use super::remembered::Remembered;
 use super::settings::NodeSettings;
-use super::spec::{Spec, TlsStage, rollout, scaling};
+use super::spec::{Spec, rollout, scaling};
 
 /// The part of a spec that can be applied now, with the decisions of
 /// [`desired_state`](super::plan::desired::desired_state).
@@ -21,8 +21,6 @@ pub(crate) struct Target {
     pub spec: Spec,
     /// The settings that `spec.maintenance` has admitted. A rollback does not change them.
     pub admitted: Option<NodeSettings>,
-    /// The inter-node TLS stage.
-    pub stage: TlsStage,
     /// Ports of HTTP APIs that the NetworkPolicy closes until a rolling update is complete.
     pub closed_ports: BTreeSet<i32>,
     /// The default user quotas, as last written to the status.
@@ -76,7 +74,6 @@ impl Target {
         Self {
             spec: spec.clone(),
             admitted: remembered.admitted.clone(),
-            stage: TlsStage::Plaintext,
             closed_ports: BTreeSet::new(),
             known_default_quotas: remembered.default_quotas.clone(),
             gate: remembered.gate,

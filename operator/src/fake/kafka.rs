@@ -9,6 +9,7 @@ use barnabas_metadata::link::{Link, LinkRequest, LinkStatus};
 use barnabas_metadata::reserved::{LINK_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_metadata::tenant::UserOwner;
 use barnabas_wire::api::api_versions::ApiVersionsResponse;
+use barnabas_wire::api::update_features::UpdateFeaturesResponse;
 use barnabas_wire::api::{
     alter_client_quotas as alter_quotas, alter_user_scram_credentials as alter_scram, create_acls,
     delete_acls, describe_acls, describe_client_quotas as describe_quotas, describe_configs,
@@ -20,8 +21,9 @@ use bytes::Bytes;
 use super::broker::{Call, FakeBroker, finalized, versions};
 use crate::kafka::{AclEntry, Configs, Quotas, principal};
 
-pub(crate) const APIS: [ApiKey; 10] = [
+pub(crate) const APIS: [ApiKey; 11] = [
     ApiKey::ApiVersions,
+    ApiKey::UpdateFeatures,
     ApiKey::DescribeAcls,
     ApiKey::CreateAcls,
     ApiKey::DeleteAcls,
@@ -54,10 +56,12 @@ pub(crate) struct State {
     pub groups: BTreeMap<String, Configs>,
     /// The owner of each user, with the user's state when it was set.
     pub owners: BTreeMap<String, (String, Account)>,
-    /// Whether the broker is of 0.3.0, which stores no owners.
+    /// Whether the broker is of Apache Kafka, which stores no owners.
     pub lacks_owners: bool,
     /// The definitions of the tenants, if the feature level is raised.
     pub tenants: Option<Configs>,
+    /// Whether the feature level cannot be raised.
+    pub has_kafka_node: bool,
     /// Whether requests for tenants fail.
     pub hides_tenants: bool,
     /// Cluster links. Each reports one topic.
@@ -106,6 +110,7 @@ impl FakeBroker for FakeKafka {
             ApiKey::AlterUserScramCredentials => call.reply(&state.alter_scram(call.request())),
             ApiKey::DescribeConfigs => call.reply(&state.describe_configs(call.request())),
             ApiKey::IncrementalAlterConfigs => call.reply(&state.alter_configs(call.request())),
+            ApiKey::UpdateFeatures => call.reply(&state.raise_level()),
             other => panic!("{other:?}"),
         })
     }
@@ -113,8 +118,17 @@ impl FakeBroker for FakeKafka {
 
 impl State {
     fn versions(&self) -> ApiVersionsResponse {
-        let features = self.tenants.iter().map(|_| finalized(EXTENSIONS_FEATURE, 1));
-        ApiVersionsResponse { finalized_features: features.collect(), ..versions(APIS) }
+        let level = finalized(EXTENSIONS_FEATURE, if self.tenants.is_some() { 2 } else { 0 });
+        ApiVersionsResponse { finalized_features: vec![level], ..versions(APIS) }
+    }
+
+    fn raise_level(&mut self) -> UpdateFeaturesResponse {
+        if self.has_kafka_node {
+            let error_code = ErrorCode::INVALID_UPDATE_VERSION;
+            return UpdateFeaturesResponse { error_code, ..Default::default() };
+        }
+        self.tenants.get_or_insert_default();
+        UpdateFeaturesResponse::default()
     }
 
     fn user(&mut self, name: &str) -> &mut Account {

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use barnabas_client::cluster::{ConfigQuery, metadata_request};
 use barnabas_metadata::image::ConfigResourceType;
+use barnabas_wire::Uuid;
 use barnabas_wire::api::add_raft_voter::{AddRaftVoterRequest, Listener};
 use barnabas_wire::api::describe_cluster::DescribeClusterRequest;
 use barnabas_wire::api::describe_quorum::ReplicaState;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
-use barnabas_wire::{ApiKey, Uuid};
 
 use super::admin::{only_requested, operation_timeout_ms};
 use super::partition::partitions_of;
@@ -56,13 +56,6 @@ impl Quorum {
 }
 
 impl Admin {
-    /// Whether the brokers support TLS, which the first release does not. Inferred from the
-    /// SaslHandshake API, because every release with TLS also supports SASL.
-    pub(crate) async fn supports_tls(&self) -> Result<bool, Error> {
-        let response = self.client.api_versions().await.map_err(Error::of_request)?;
-        Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
-    }
-
     /// Returns all registered brokers, by ID.
     pub(crate) async fn registered(&self) -> Result<BTreeMap<i32, Broker>, Error> {
         let request = DescribeClusterRequest {

@@ -28,7 +28,7 @@ impl Admin {
         definition: &LinkDefinition,
         expected: Option<&LinkDefinition>,
     ) -> Result<Result<(), ApiError>, Error> {
-        match Box::pin(self.client.store_link(name, definition, expected)).await {
+        match Box::pin(self.client.put_link(name, definition, expected)).await {
             Err(ClientError::Rejected(it)) if !it.code.is_retriable() => {
                 Ok(Err(ApiError { code: it.code, message: it.message }))
             }

@@ -1,14 +1,10 @@
 //! Reads and changes the levels of `metadata.version` (KIP-778) and of Barnabas's own features.
 
-use std::ops::RangeInclusive;
-
 use barnabas_client::cluster::{ClientError, feature_update, finalized_level};
 use barnabas_crds::cluster::{
-    EXTENSIONS_FEATURE, EXTENSIONS_LATEST, Extensions, FormatVersion, METADATA_VERSION,
-    MetadataVersion, SHARE_VERSION,
+    EXTENSIONS_FEATURE, FORMAT_FEATURE, METADATA_VERSION, MetadataVersion, SHARE_VERSION,
 };
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::ApiVersionsResponse;
 
 use super::{Admin, ApiError, Error};
 
@@ -21,61 +17,52 @@ pub(crate) struct FeatureLevels {
     pub current: i16,
     /// The highest level that all nodes support and the operator knows. At least `current`.
     pub supported: i16,
-    /// The controller's reason for rejecting the level above `supported`, or a requested downgrade.
+    /// The controller's reason for rejecting the level above `supported`.
     pub limit: Option<String>,
 }
 
+/// The finalized levels of Barnabas's own features.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OwnLevels {
+    pub format: i16,
+    pub extensions: i16,
+    /// Why the controller would not lower the level of the extensions, if that is requested.
+    pub obstacle: Option<String>,
+}
+
 impl Admin {
-    /// Returns the levels of `metadata.version`, `barnabas.format.version` and
-    /// `barnabas.extensions.version`, unless the broker reports no finalized features.
-    pub(crate) async fn feature_levels(
-        &self,
-        extensions: Option<Extensions>,
-    ) -> Result<Option<[FeatureLevels; 3]>, Error> {
+    pub(crate) async fn own_levels(&self, disables_extensions: bool) -> Result<OwnLevels, Error> {
         let response = self.client.api_versions().await.map_err(Error::of_request)?;
-        let is_supported = response.supported_features.iter().any(|it| it.name == METADATA_VERSION);
-        if !is_supported || finalized_level(&response, METADATA_VERSION) == 0 {
-            return Ok(None);
-        }
-        let known = MetadataVersion::OLDEST.level()..=MetadataVersion::LATEST_PRODUCTION.level();
-        let metadata = self.levels(&response, METADATA_VERSION, known).await?;
-        let known = 0..=FormatVersion::LATEST.level();
-        let format = self.levels(&response, FormatVersion::FEATURE, known).await?;
-        // Only the user raises a level above 0, because that ends the option to roll back.
-        let is_first = extensions == Some(Extensions::Enabled)
-            && finalized_level(&response, EXTENSIONS_FEATURE) == 0;
-        let requested = 0..=if is_first { EXTENSIONS_LATEST } else { 0 };
-        let mut levels = self.levels(&response, EXTENSIONS_FEATURE, requested).await?;
-        if extensions == Some(Extensions::Disabled) && levels.current > 0 {
+        let [format, extensions] =
+            [FORMAT_FEATURE, EXTENSIONS_FEATURE].map(|it| finalized_level(&response, it));
+        let mut own = OwnLevels { format, extensions, obstacle: None };
+        if disables_extensions && extensions > 0 {
             let result = self.update_features(&[(EXTENSIONS_FEATURE, 0)], true).await?;
-            levels.limit = result.err().map(|error| error.message);
+            own.obstacle = result.err().map(|error| error.message);
         }
-        Ok(Some([metadata, format, levels]))
+        Ok(own)
     }
 
-    /// Only the controller knows what every node supports, so higher levels are tested with
-    /// validate-only requests.
-    async fn levels(
-        &self,
-        response: &ApiVersionsResponse,
-        feature: &str,
-        known: RangeInclusive<i16>,
-    ) -> Result<FeatureLevels, Error> {
-        let current = finalized_level(response, feature);
+    /// Returns `None` if the broker reports no finalized features. Only the controller knows what
+    /// every node supports, so higher levels are tested with validate-only requests.
+    pub(crate) async fn metadata_levels(&self) -> Result<Option<FeatureLevels>, Error> {
+        let response = self.client.api_versions().await.map_err(Error::of_request)?;
+        let current = finalized_level(&response, METADATA_VERSION);
+        let range = response.supported_features.iter().find(|it| it.name == METADATA_VERSION);
+        let Some(range) = range.filter(|_| current > 0) else { return Ok(None) };
         let mut levels = FeatureLevels { current, supported: current, limit: None };
-        let range = response.supported_features.iter().find(|it| it.name == feature);
-        let highest = range.map_or(0, |it| it.max_version).min(*known.end());
-        let lowest = current.saturating_add(1).max(*known.start());
-        for level in (lowest..=highest).rev() {
-            match self.update_features(&[(feature, level)], true).await? {
-                Ok(()) => return Ok(FeatureLevels { supported: level, ..levels }),
+        let known = MetadataVersion::LATEST_PRODUCTION.level();
+        let highest = range.max_version.min(known);
+        for level in (current.saturating_add(1)..=highest).rev() {
+            match self.update_features(&[(METADATA_VERSION, level)], true).await? {
+                Ok(()) => return Ok(Some(FeatureLevels { supported: level, ..levels })),
                 Err(error) if error.code == ErrorCode::INVALID_UPDATE_VERSION => {
                     levels.limit = Some(error.message);
                 }
                 Err(error) => return Err(Error::Rejected(error.code)),
             }
         }
-        Ok(levels)
+        Ok(Some(levels))
     }
 
     /// Whether ACLs can have CIDR ranges. Older brokers store a range, but ignore it.
@@ -91,14 +78,6 @@ impl Admin {
     ) -> Result<Result<(), ApiError>, Error> {
         let share_level = self.finalized_level(SHARE_VERSION).await?;
         self.update_features(&upgrades(version, share_level), false).await
-    }
-
-    /// Raises `barnabas.format.version`. The controller rejects a lower or unsupported level.
-    pub(crate) async fn raise_format_version(
-        &self,
-        level: i16,
-    ) -> Result<Result<(), ApiError>, Error> {
-        self.update_features(&[(FormatVersion::FEATURE, level)], false).await
     }
 
     /// Whether the metadata log lists the voters, so that they can change (KIP-853).
@@ -120,11 +99,7 @@ impl Admin {
     }
 
     pub(crate) async fn has_extensions(&self) -> Result<bool, Error> {
-        Ok(self.extensions_level().await? > 0)
-    }
-
-    pub(crate) async fn extensions_level(&self) -> Result<i16, Error> {
-        self.finalized_level(EXTENSIONS_FEATURE).await
+        Ok(self.finalized_level(EXTENSIONS_FEATURE).await? > 0)
     }
 
     pub(super) async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {

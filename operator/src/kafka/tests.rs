@@ -218,22 +218,6 @@ async fn remembers_unregistered_controllers_until_they_run_again() {
 }
 
 #[tokio::test]
-async fn infers_tls_support_from_api_versions() {
-    let (listener, admin) = peer().await;
-    tokio::spawn(async move {
-        let (mut stream, _) = listener.accept().await.unwrap();
-        // The first response is for version negotiation.
-        for more in [ApiKey::Metadata, ApiKey::Metadata, ApiKey::SaslHandshake] {
-            let api_keys = vec![api(ApiKey::ApiVersions, 0, 4), api(more, 0, 1)];
-            let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-            respond(&mut stream, &response).await;
-        }
-    });
-    assert!(!admin.supports_tls().await.unwrap());
-    assert!(admin.supports_tls().await.unwrap());
-}
-
-#[tokio::test]
 async fn finds_highest_metadata_version_of_all_nodes() {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
@@ -256,8 +240,7 @@ async fn finds_highest_metadata_version_of_all_nodes() {
             respond(&mut stream, &response).await;
         }
     });
-    let [levels, format, _] = admin.feature_levels(None).await.unwrap().unwrap();
-    assert_eq!((format.current, format.supported), (0, 0), "0.3.0 lacks the feature");
+    let levels = admin.metadata_levels().await.unwrap().unwrap();
     assert_eq!((levels.current, levels.supported), (27, 29));
     assert_eq!(levels.limit.as_deref(), Some("broker 2 is older"));
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_crds::cluster::Extensions;
 use barnabas_crds::condition::WARNING;
 use barnabas_crds::link::LinkTargetState;
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
@@ -136,9 +135,8 @@ impl LinkReconciler {
         let has_level = self.admin.has_extensions().await?;
         let mut found = if has_level { self.admin.link_status(&name).await? } else { None };
         if found.is_none()
-            && let Some(health) = self.why_absent(inputs.before, has_level)
+            && let Some(health) = self.why_absent(inputs.before)
         {
-            // A release without links could not remove the finalizer.
             let failure = Box::pin(self.release(link)).await?;
             return Ok(inputs.unobserved(&failure.unwrap_or(health)));
         }
@@ -167,37 +165,21 @@ impl LinkReconciler {
     }
 
     /// Why a link that the brokers lack must not be created.
-    fn why_absent(&self, before: &KafkaClusterLinkStatus, has_level: bool) -> Option<Health> {
-        let cluster = &self.key.cluster;
+    fn why_absent(&self, before: &KafkaClusterLinkStatus) -> Option<Health> {
         if before.cutover.is_some() {
-            Some(Health::ready(
-                Reason::Finished,
-                "the link has ended: this resource can be deleted",
-            ))
-        } else if self.extensions() == Some(Extensions::Enabled) {
-            let message = format!("waiting for status.extensions of KafkaCluster {cluster}");
-            (!has_level).then(|| Health::reconciling(Reason::WaitingForCluster, message))
-        } else {
-            Some(self.needs_extensions())
+            let message = "the link has ended: this resource can be deleted";
+            return Some(Health::ready(Reason::Finished, message));
         }
+        let Some(cluster) = self.context.cluster(&self.key) else { return Some(self.waiting()) };
+        Some(Health::stalled(Reason::ExtensionsDisabled, cluster.extensions_blocker()?))
     }
 
-    fn needs_extensions(&self) -> Health {
-        let cluster = &self.key.cluster;
-        let message = format!("set spec.extensions of KafkaCluster {cluster} to Enabled");
-        Health::stalled(Reason::ExtensionsDisabled, message)
-    }
-
-    /// Withholds a new source until all brokers mount the credentials. The CLI or a restore can
-    /// raise the level before they do.
+    /// Withholds a new source until all brokers mount the credentials.
     async fn pending_restart(
         &self,
         link: &KafkaClusterLink,
         stored: Option<&Link>,
     ) -> kube::Result<Option<Health>> {
-        if self.extensions().is_none() {
-            return Ok(Some(self.needs_extensions()));
-        }
         if stored.is_some_and(|it| it.definition.bootstrap == plan::definition(link).bootstrap) {
             return Ok(None);
         }
@@ -206,14 +188,15 @@ impl LinkReconciler {
         let api = Api::<Pod>::namespaced(self.context.client.clone(), namespace);
         let pods = api.list(&ListParams::default().labels(&selector)).await?.items;
         let is_ready = !pods.is_empty() && pods.iter().all(pod::runs_links);
-        let message = format!("waiting for the brokers of {cluster} to restart with extensions");
+        let message = format!("waiting for the brokers of {cluster} to mount the credentials");
         Ok((!is_ready).then(|| Health::reconciling(Reason::WaitingForCluster, message)))
     }
 
     fn blocked_downgrade(&self, found: &LinkStatus) -> Option<Health> {
         let message = "the KafkaCluster cannot disable extensions while this link has read-only \
                        topics: promote it, fail it over, or pause it and delete the topics";
-        (self.extensions() == Some(Extensions::Disabled) && !plan::is_disposable(found))
+        let is_disabling = self.context.cluster(&self.key)?.disables_extensions();
+        (is_disabling && !plan::is_disposable(found))
             .then(|| Health::stalled(Reason::ExtensionsDisabled, message))
     }
 
@@ -291,8 +274,8 @@ impl LinkReconciler {
     /// all managed links without read-only topics.
     async fn sweep(&mut self) -> Result<(), ReconcileError> {
         let Some(cluster) = self.context.cluster(&self.key) else { return Ok(()) };
-        let is_disabling = cluster.requested_extensions() == Some(Extensions::Disabled);
-        if cluster.status().and_then(|it| it.extensions) != Some(Extensions::Enabled)
+        let is_disabling = cluster.disables_extensions();
+        if cluster.status().and_then(|it| it.extensions_level).unwrap_or(0) == 0
             || !self.context.cluster_serves(&self.key)
             || (!is_disabling && self.swept_at.elapsed() < SWEEP_INTERVAL)
         {
@@ -353,9 +336,5 @@ impl LinkReconciler {
     ) -> Result<bool, ReconcileError> {
         let api = self.context.api_of(link);
         Ok(Box::pin(patch::finalizer(&api, link, FINALIZER, is_desired)).await?)
-    }
-
-    fn extensions(&self) -> Option<Extensions> {
-        self.context.cluster(&self.key)?.requested_extensions()
     }
 }

@@ -70,16 +70,17 @@ reasons! {
         DuplicateAddress:
             "Two external Services are advertised with the same host and port.",
             "[Give each its own address](../operations/external-access.md).";
-        BucketCheckFailed, ImageCheckFailed:
-            "New [bucket settings](../data/tiered-storage.md) or a [new \
-             image](../operations/upgrade.md#the-image-check) failed a check, and are not \
+        BucketCheckFailed:
+            "New [bucket settings](../data/tiered-storage.md) failed their check, and are not \
              applied.",
             "Fix the error in the message.";
-        ExtensionsUnsupported, FormatVersionUnsupported, MetadataVersionUnsupported, ImageTooOld:
-            "A node's image lacks a feature or version that the spec asks for. With \
-             `ImageTooOld`, listeners with `tls` are left out.",
+        PlaintextNodes:
+            "An earlier release left plaintext between the nodes. No edit is applied.",
+            "[Switch to mutual TLS](../operations/upgrade.md#clusters-from-before-050).";
+        MetadataVersionUnsupported:
+            "A node's image lacks the version that the spec asks for.",
             "Upgrade the broker image, or undo the change.";
-        FormatVersionDowngrade, MetadataVersionDowngrade, StorageCannotShrink:
+        MetadataVersionDowngrade, StorageCannotShrink:
             "The spec asks for a lower version or smaller volumes than the cluster has.",
             "Set the field back to the value in the message.";
         BrokersHoldReplicas, DrainImpossible:
@@ -153,15 +154,15 @@ reasons! {
         MovingReplicas:
             "Replicas are moving between brokers, or are waiting to move.",
             "Check `status.moves` and `status.plan`.";
-        CheckingBucket, CheckingImage, GrowingStorage:
-            "A pod is checking new bucket settings or a new image, or a volume is being expanded.",
+        CheckingBucket, GrowingStorage:
+            "A pod is checking new bucket settings, or a volume is being expanded.",
             "Check the pod or PVC that the message names.";
-        EnablingExtensions, UpgradingFormatVersion, UpgradingMetadataVersion:
-            "A feature level is about to be raised.",
+        UpgradingMetadataVersion:
+            "The metadata version is about to be raised.",
             "Check that all nodes are ready and in sync.";
         DisablingExtensions:
             "Extensions stay enabled until no tenant or cluster link needs them.",
-            "See [Disable extensions](../operations/upgrade.md#disable-extensions).";
+            "See [Disable extensions](../data/from-kafka.md#disable-extensions).";
         Restoring:
             "The cluster is being [restored from a backup](../data/backups.md).",
             "Check that all brokers run, then read the `Warning` condition and the operator's log.";

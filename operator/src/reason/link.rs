@@ -50,9 +50,8 @@ reasons! {
             "A read-only copy is no longer selected.",
             "Select it in a link, or delete it.";
         ExtensionsDisabled:
-            "The KafkaCluster lacks `extensions: Enabled`, or read-only topics keep it from \
-             disabling them.",
-            "Enable extensions, or promote or fail over the link.";
+            "The KafkaCluster has `extensions: Disabled`, or its adoption is not confirmed.",
+            "Follow the message.";
         LinkRejected, SecretUnusable:
             "The brokers reject the spec, or a Secret of `spec.source` cannot be used.",
             "Follow the message.";

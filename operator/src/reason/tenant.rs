@@ -77,8 +77,8 @@ reasons! {
              access if the resource is deleted without its finalizer and the operator restarts.",
             "Allow the ConfigMap.";
         NotEnforced:
-            "A field needs extensions, or the brokers rejected the tenant's rules.",
-            "Set `extensions: Enabled` in the KafkaCluster, or follow the message.";
+            "The brokers rejected the tenant's rules, or must stay open to Apache Kafka.",
+            "Follow the message.";
         AclsRemain:
             "The brokers keep the old rules while a principal has ACLs to create or alter topics.",
             "Delete the ACLs that no KafkaUser manages.";

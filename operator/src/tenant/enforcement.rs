@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use barnabas_crds::KafkaTenant;
-use barnabas_crds::cluster::Extensions;
 
 use super::grant::{assignee, name_list};
 use super::warning::Warning;
@@ -24,14 +23,6 @@ pub(crate) struct Enforcement {
     pub near: Vec<String>,
 }
 
-/// Whether the brokers are expected to enforce tenants. The user worker verifies that before it
-/// grants ACLs.
-pub(crate) fn expects_enforcement(cluster: &ClusterView) -> bool {
-    let enabled = Some(Extensions::Enabled);
-    cluster.requested_extensions() == enabled
-        && cluster.status().is_some_and(|status| status.extensions == enabled)
-}
-
 /// `all` are the KafkaTenants of all clusters.
 pub(super) fn warnings(
     tenant: &KafkaTenant,
@@ -42,7 +33,8 @@ pub(super) fn warnings(
 ) -> Vec<Warning> {
     let spec = &tenant.spec;
     let mut inert = Vec::new();
-    if !expects_enforcement(cluster) {
+    let blocker = cluster.extensions_blocker();
+    if blocker.is_some() {
         let limits = spec.limits.unwrap_or_default().measured();
         inert.extend(limits.iter().filter(|it| it.1.is_some()).map(|it| it.0.to_owned()));
         inert.extend(spec.allow_topic_admin.then(|| "allowTopicAdmin".to_owned()));
@@ -59,11 +51,15 @@ pub(super) fn warnings(
     let warning = |reason: Reason, cause: &str, names: &[String], advice: &str| {
         Some(Warning { reason, message: format!("{cause} {}: {advice}", name_list(names)?) })
     };
-    let enable = "set spec.extensions of the KafkaCluster to Enabled, and check its conditions";
     let revoke = "if this lasts, delete them with `barnabas acl`";
     let free = "raise the limit or reduce the usage, which `barnabas tenant usage` shows";
     let warnings = [
-        warning(Reason::NotEnforced, "the brokers do not apply", &inert, enable),
+        warning(
+            Reason::NotEnforced,
+            "the brokers do not apply",
+            &inert,
+            blocker.unwrap_or_default(),
+        ),
         warning(
             Reason::NotEnforced,
             "the brokers reject the rules of",
@@ -108,8 +104,7 @@ mod tests {
             (json!({"oauth": [entry("a"), entry("b")]}), "Enabled", Some(Reason::OauthIgnored)),
         ] {
             let (all, mut cluster) = ([tenant("a", &spec)], resource());
-            cluster.spec.extensions = Some(Extensions::Enabled);
-            cluster.status = from_value(json!({"extensions": level})).unwrap();
+            cluster.spec.extensions = from_value(json!(level)).unwrap();
             let found =
                 warnings(&all[0], all.as_slice(), &key(), &cluster.into(), &Enforcement::default());
             assert_eq!(found.first().map(|it| it.reason), expected, "{spec}");

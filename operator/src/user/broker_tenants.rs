@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_crds::KafkaUser;
-use barnabas_crds::cluster::Extensions;
+use barnabas_crds::cluster::EXTENSIONS_LEVEL;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::usage::Level;
 use barnabas_wire::ErrorCode;
@@ -21,8 +21,6 @@ use crate::tenant::definition::{NAME_PREFIX, covering, desired, governs};
 use crate::tenant::{Enforcement, Grant, Grants};
 use crate::view::ClusterView;
 
-/// How long users wait for a requested feature level before they count as not enforced.
-const RAISE_GRACE: Duration = Duration::from_secs(60);
 /// Minimum interval between usage queries.
 const USAGE_EVERY: Duration = Duration::from_secs(30);
 /// The limits on real usage that one broker can report for the whole cluster.
@@ -41,8 +39,6 @@ pub(super) struct BrokerTenants {
     /// The keys of the limits that are almost or fully used.
     near: BTreeMap<String, Vec<&'static str>>,
     measured_at: Option<Instant>,
-    /// Since when the feature level has been 0 although it is requested.
-    unraised_since: Option<Instant>,
     is_pending: bool,
 }
 
@@ -62,8 +58,7 @@ impl BrokerTenants {
         grants: &mut Grants,
         full: bool,
     ) {
-        let Some(cluster) = context.cluster(key).filter(|it| it.requested_extensions().is_some())
-        else {
+        let Some(cluster) = context.cluster(key) else {
             *self = Self::default();
             context.tenants.record_enforcement(key, BTreeMap::new());
             return;
@@ -85,15 +80,13 @@ impl BrokerTenants {
         }
         self.is_pending = !is_known;
         let wanted = wanted(key, context, &cluster, &all);
-        let is_raising = self.unraised_since.is_some_and(|it| it.elapsed() < RAISE_GRACE);
         grants.retain(|namespace, grant| {
             let Some((grant, tenant)) = grant.as_mut().zip(wanted.get(namespace)) else {
                 return true;
             };
             grant.is_enforced = self.enforces(namespace, tenant);
-            let waits = grant.tenant.spec.allow_topic_admin
-                && !grant.allows_topic_admin()
-                && (!is_known || is_raising);
+            let waits =
+                grant.tenant.spec.allow_topic_admin && !grant.allows_topic_admin() && !is_known;
             self.is_pending |= waits;
             !waits
         });
@@ -116,14 +109,9 @@ impl BrokerTenants {
         admin: &Admin,
         grants: &mut Grants,
     ) -> Result<(), Error> {
-        let is_enabled = cluster.requested_extensions() == Some(Extensions::Enabled);
-        if !admin.has_extensions().await? {
-            let since = self.unraised_since.unwrap_or_else(Instant::now);
-            *self = Self { unraised_since: is_enabled.then_some(since), ..Self::default() };
-            return Ok(());
-        }
-        self.unraised_since = None;
-        self.stored = admin.tenants(NAME_PREFIX).await?;
+        let is_enabled = cluster.extensions_blocker().is_none();
+        let has_level = admin.has_extensions().await?;
+        self.stored = if has_level { admin.tenants(NAME_PREFIX).await? } else { BTreeMap::new() };
         let stored = self.stored.keys().cloned().collect();
         for (namespace, grant) in context.tenants.selected(&context.client, key, stored).await {
             grants.entry(namespace).or_insert(grant);
@@ -140,7 +128,7 @@ impl BrokerTenants {
         );
         Box::pin(self.keep_relied_on(key, context, admin, grants, &mut targets)).await?;
         targets.retain(|namespace, target| target.as_ref() != self.stored.get(namespace));
-        self.write(admin, targets).await
+        self.write(admin, targets, has_level).await
     }
 
     /// Keeps `targets` from releasing topics for which an ACL has yet to be revoked.
@@ -184,6 +172,7 @@ impl BrokerTenants {
         &mut self,
         admin: &Admin,
         mut changes: BTreeMap<String, Option<Tenant>>,
+        has_level: bool,
     ) -> Result<(), Error> {
         self.rejected.clear();
         // An oversized definition would fail the whole request.
@@ -192,6 +181,13 @@ impl BrokerTenants {
             self.rejected.insert(namespace.clone(), invalid.to_string());
             false
         });
+        if !has_level
+            && !changes.is_empty()
+            && let Err(error) = admin.set_extensions_level(EXTENSIONS_LEVEL).await?
+        {
+            self.rejected.extend(changes.into_keys().map(|it| (it, error.to_string())));
+            return Ok(());
+        }
         for (namespace, result) in admin.set_tenants(NAME_PREFIX, &changes).await? {
             match result {
                 Ok(()) => {
@@ -258,7 +254,7 @@ fn wanted(
     cluster: &ClusterView,
     grants: &Grants,
 ) -> BTreeMap<String, Tenant> {
-    if grants.is_empty() || cluster.requested_extensions() != Some(Extensions::Enabled) {
+    if grants.is_empty() || cluster.extensions_blocker().is_some() {
         return BTreeMap::new();
     }
     let declared = context.tenants.declared_topics(key, grants);

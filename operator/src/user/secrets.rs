@@ -515,22 +515,18 @@ pub(super) async fn store(
     let namespace = prepared.desired.namespace().unwrap_or_default();
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespace);
     let parameters = PatchParams { dry_run, ..PatchParams::default() };
-    if let Some(removal) = &prepared.removal
-        && let Err(error) = api.patch(&name, &parameters, &Patch::Merge(removal)).await
-    {
-        return rejected(&name, error).map(Some);
-    }
-    let write = SecretWrite { is_new: prepared.is_new, dry_run };
-    if let Err(error) = apply_secret(&api, prepared.desired.clone(), write).await {
-        return rejected(&name, error).map(Some);
-    }
-    // Each change of the data can restart pods. After the apply, this is usually not a change.
-    if let Some(removal) = &prepared.store_removal
-        && let Err(error) = api.patch(&name, &parameters, &Patch::Merge(removal)).await
-    {
-        return rejected(&name, error).map(Some);
-    }
-    Ok(None)
+    let remove = async |removal: &Option<_>| match removal {
+        Some(removal) => api.patch(&name, &parameters, &Patch::Merge(removal)).await.map(drop),
+        None => Ok(()),
+    };
+    let write = async {
+        remove(&prepared.removal).await?;
+        let write = SecretWrite { is_new: prepared.is_new, dry_run };
+        apply_secret(&api, prepared.desired.clone(), write).await?;
+        // Each change of the data can restart pods. After the apply, this is usually not a change.
+        remove(&prepared.store_removal).await
+    };
+    Box::pin(write).await.err().map(|error| rejected(&name, error)).transpose()
 }
 
 /// Erases the credentials in a deleted user's Secret if it will not be garbage-collected. Otherwise

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 
 use super::plan::ObservedUsers;
 use super::step::{UserStep, applies_spec};
-use super::validate::{User, is_tenant_oauth};
+use super::validate::User;
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
 
@@ -33,10 +33,6 @@ pub(super) fn may_take_over(user: &User, observed: &ObservedUsers) -> bool {
         || observed.quotas.get(name).is_some_and(|quotas| !quotas.is_empty());
     if !exists {
         return true;
-    }
-    if observed.owners.is_none() {
-        // Brokers of 0.3.0 store no owners, and resources must still be restorable on them.
-        return !is_tenant_oauth(&user.resource);
     }
     valid_owner(name, observed).is_some_and(|owner| {
         is_open_to(user, owner) || (!has_password && owner == pending_transfer(user))

@@ -626,8 +626,9 @@ mod tests {
         };
         // A tenant can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
-        assert!(matches!(step_for(&new, "salaries"), Some(UserStep::Stall { .. })));
-        assert_eq!(step_for(&new, "shop.orders"), None, "interrupted takeover should resume");
+        for topic in ["salaries", "shop.orders"] {
+            assert!(matches!(step_for(&new, topic), Some(UserStep::Stall { .. })), "no owner");
+        }
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });

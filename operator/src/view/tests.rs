@@ -41,7 +41,7 @@ fn takes_restrictions_from_request() {
          listeners: [{name: mtls, port: 9093, tls: true, authentication: {type: tls}}]",
     );
     assert_eq!(view.keep_users(), ["a"]);
-    assert_eq!(view.requested_extensions(), Some(Extensions::Disabled));
+    assert!(view.disables_extensions());
     assert!(view.may_have_listener(|it| it.authentication.is_some()));
     assert_eq!(view.listeners(), old.spec.listeners);
     assert_eq!(view.open_listener(), Some("clients"));

@@ -39,6 +39,7 @@ pub struct Node {
     voters: Option<String>,
     /// The values of `--add-scram`.
     scram_users: Vec<String>,
+    release_version: Option<&'static str>,
     /// False if Apache Kafka formatted the storage.
     formats_on_start: bool,
     process: Option<Child>,
@@ -84,6 +85,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
                 controller: is_controller(id).then(|| format!("127.0.0.1:{}", ports[1])),
                 voters: Some(voters.join(",")),
                 scram_users: Vec::new(),
+                release_version: None,
                 formats_on_start: plan.system.is_barnabas(),
                 process: None,
                 is_suspended: false,
@@ -128,6 +130,11 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
 }
 
 impl Node {
+    /// Sets the `--release-version` with which a Barnabas node formats its storage.
+    pub fn set_release_version(&mut self, version: &'static str) {
+        self.release_version = Some(version);
+    }
+
     /// The node ID.
     pub fn id(&self) -> i32 {
         self.id
@@ -261,6 +268,7 @@ impl Node {
             command.env("BARNABAS_LOG", LOG);
             if self.formats_on_start {
                 command.args(["--cluster-id", self.cluster_id]);
+                command.args(self.release_version.map(|it| format!("--release-version={it}")));
                 if let (Some(_), Some(voters)) = (&self.controller, &self.voters) {
                     command.arg("--initial-controllers").arg(voters);
                 }

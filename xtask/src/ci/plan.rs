@@ -138,15 +138,7 @@ pub(super) const SHARDS: &[Shard] = &[
     },
     Shard {
         name: "upgrade",
-        phases: &[Phase::alone(&[
-            "upgrade",
-            "operator-upgrade",
-            "operator-rollback",
-            "round-trip",
-            "crash-rollback",
-            "bucket-upgrade",
-            "link-upgrade",
-        ])],
+        phases: &[Phase::alone(&["upgrade", "crash-rollback", "bucket-upgrade", "link-upgrade"])],
     },
     Shard { name: "kind", phases: &[Phase::alone(&["kind", "drop-in"])] },
     Shard { name: "docker-kind", phases: &[Phase::alone(&["docker-kind"])] },

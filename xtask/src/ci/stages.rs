@@ -103,10 +103,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("connect-scenarios", "Connectors, mirrors and ClickHouse", connect_scenarios),
     stage("adoption", "Adoption of a Strimzi cluster", adoption),
     stage("gitops", "The sync engines of Argo CD and Flux", gitops),
-    stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
-    stage("operator-upgrade", "An upgrade from 0.3.0, and back", scenario::upgrade_operator),
-    stage("operator-rollback", "An upgrade from 0.4.0, and back", scenario::roll_back_operator),
-    stage("round-trip", "An upgrade from 0.5.0, back and again", scenario::upgrade_round_trip),
+    stage("upgrade", "Upgrades from 0.5.0 under load, and back", scenario::upgrade),
     stage("crash-rollback", "A crashed broker runs 0.5.0, and crashes again", || {
         with_broker(barnabas_e2e::crash_rollback::run)
     }),

@@ -39,20 +39,6 @@ pub(super) fn shared_dir() -> TempDir {
 
 impl Fixture {
     pub(super) fn start(dir: &Path, cluster_id: &'static str, extra: &str) -> Self {
-        Self::start_with(dir, cluster_id, extra, None)
-    }
-
-    /// A cluster that writes the formats of release 0.3.0.
-    pub(super) fn start_in_old_format(dir: &Path, cluster_id: &'static str, extra: &str) -> Self {
-        Self::start_with(dir, cluster_id, extra, Some("barnabas.format.version=0"))
-    }
-
-    fn start_with(
-        dir: &Path,
-        cluster_id: &'static str,
-        extra: &str,
-        feature: Option<&str>,
-    ) -> Self {
         fs::create_dir(dir.join(cluster_id)).expect("path should be writable");
         let settings = format!(
             "{}barnabas.bucket.url=file://{dir}/{cluster_id}\nbarnabas.backup.key.file={dir}/key\n\
@@ -65,9 +51,6 @@ impl Fixture {
         );
         let roles = ["controller", "broker", "broker"];
         let nodes = TestCluster::stopped(cluster_id, roles, &settings, false, Some("node"));
-        if let Some(feature) = feature {
-            nodes.format(0, feature);
-        }
         let ports = || [(); 3].map(|()| reserved_address().port());
         let mut fixture = Self { nodes, status_ports: ports(), registry_ports: ports() };
         (0..3).for_each(|id| fixture.run(id));

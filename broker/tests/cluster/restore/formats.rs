@@ -1,4 +1,4 @@
-//! Partial generations, packs, and the change of the catalog's version.
+//! Partial generations and packs.
 
 use std::fs;
 use std::path::Path;
@@ -8,9 +8,6 @@ use barnabas_backup_store::{BackupReader, Depth, verify_generation};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
 use barnabas_records::{BatchOptions, RecordBatch};
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::UpdateFeaturesRequest;
-use barnabas_wire::api::create_topics::CreatableTopic;
-use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::api::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
@@ -98,38 +95,6 @@ fn deleted_records_leave_shared_pack() {
     let check = verify_generation(&reader, &latest, None, Depth::Checksums);
     let checked = runtime.block_on(check).unwrap();
     assert!(checked.problems.is_empty() && checked.objects > 2 * 99, "{checked:?}");
-}
-
-#[test]
-fn restores_generations_from_before_and_after_format_upgrade() {
-    let dir = shared_dir();
-    let settings = "barnabas.backup.generations=1000\nbarnabas.bucket.orphan.grace.ms=200\n";
-    let cluster = Fixture::start_in_old_format(dir.path(), CLUSTER, settings);
-    cluster.create("t", &[]);
-    (0..4).for_each(|at| assert_eq!(cluster.produce("t", BatchOptions::default()), at));
-    cluster.await_backup();
-    let (before, old) = (cluster.content("t"), catalog(dir.path()));
-    let feature_updates = vec![FeatureUpdateKey {
-        feature: "barnabas.format.version".into(),
-        max_version_level: 1,
-        ..Default::default()
-    }];
-    let upgrade = UpdateFeaturesRequest { feature_updates, ..Default::default() };
-    assert!(!old.uses_v2);
-    eventually(TIMEOUT, || cluster.nodes.client(1).call(2, &upgrade).error_code == ErrorCode::NONE);
-    eventually(TIMEOUT, || catalog(dir.path()).uses_v2);
-    cluster.produce("t", BatchOptions::default());
-    cluster.await_backup();
-    let after = (cluster.content("t"), catalog(dir.path()));
-    for (name, (expected, catalog)) in [("before", (before, old)), ("after", after)] {
-        let topic = CreatableTopic {
-            name: name.to_owned(),
-            restore_from: format!("t@{}", catalog.latest().unwrap().generation),
-            ..CreatableTopic::default()
-        };
-        cluster.nodes.client(1).create_all([topic]);
-        assert_eq!(cluster.content(name), expected);
-    }
 }
 
 #[test]

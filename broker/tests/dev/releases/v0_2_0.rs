@@ -139,9 +139,9 @@ fn assert_user(client: &mut Client) {
     assert_eq!(format!("{}={}", quota.key, quota.value), "producer_byte_rate=1024");
 }
 
-/// Higher levels would rule out a rollback.
+/// Only the user raises Kafka's levels.
 fn assert_feature_levels(client: &mut Client) {
     let mut level = |name: &str| client.feature_level(name);
     assert_eq!(["metadata.version", "share.version"].map(&mut level), [Some(30), Some(1)]);
-    assert_eq!(level("barnabas.format.version"), None);
+    assert_eq!(level("barnabas.format.version"), Some(1));
 }

@@ -14,13 +14,13 @@ use std::sync::Arc;
 use barnabas_client::cluster::{self, ClientConfig};
 use barnabas_metadata::link::{DesiredState, LinkDefinition, LinkState};
 use barnabas_runtime::network::TcpDialer;
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreatableTopic;
-use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{KEEP_OFFSETS, assert_orders_and_offsets, fetch, unpack, values};
+use super::{KEEP_OFFSETS, assert_orders_and_offsets, fetch, unpack, values, write};
 use crate::support::client::Client;
 use crate::support::process::Process;
-use crate::support::{eventually, now_ms, requests};
+use crate::support::{eventually, requests};
 use crate::{TIMEOUT, start};
 
 const ARCHIVE: &[u8] = include_bytes!("../release-c445cfe.tar.gz");
@@ -65,18 +65,11 @@ fn assert_copies(client: &mut Client) {
     }
 }
 
-/// Sends a batch that is a duplicate if the log remembers the source's producer 0.
-fn write(client: &mut Client, topic: &str) -> ErrorCode {
-    let batch = requests::record(requests::idempotent(0, 0), now_ms(), None, Some(b"local"));
-    let request = requests::produce(topic, Uuid::ZERO, 0, batch.to_bytes());
-    client.call(12, &request).responses[0].partition_responses[0].error_code
-}
-
 #[tokio::main(flavor = "current_thread")]
 async fn check_tenant_and_fail_over(broker: &Process) {
     let config = ClientConfig::new("test", vec![("127.0.0.1".into(), broker.kafka().port())]);
     let admin = cluster::Client::new(Arc::new(TcpDialer), config);
-    assert_eq!(admin.extensions_level().await.expect("level should be readable"), Some(1));
+    assert_eq!(admin.extensions_level().await.expect("level should be readable"), Some(2));
     assert_eq!(admin.tenant("shop").await.expect("tenant should exist").topic_prefixes, ["shop."]);
     let links = admin.links().await.expect("links should be readable");
     let states: Vec<_> = links.iter().map(|it| (it.name.as_str(), it.state())).collect();

@@ -418,7 +418,7 @@ spec:
                 - Disabled
                 type: string
               formatVersion:
-                description: Set to 1 to enable the storage formats of Barnabas 0.4 in an upgraded cluster, which rules out a downgrade to earlier releases. By default the version never changes.
+                description: 'Has no effect: brokers always write the latest formats.'
                 maximum: 1.0
                 minimum: 0.0
                 type: integer
@@ -2724,11 +2724,11 @@ spec:
                 - Disabled
                 type: string
               extensionsLevel:
-                description: The level of `barnabas.extensions.version`. Barnabas 0.4 supports up to 1.
+                description: The level of `barnabas.extensions.version`, which the first tenant or link raises to 2.
                 format: int32
                 type: integer
               formatVersion:
-                description: The level of `barnabas.format.version`. At 0, brokers write only what 0.3.0 can read.
+                description: The level of `barnabas.format.version`. The controller raises it to 1.
                 format: int32
                 type: integer
               image:
@@ -3222,8 +3222,6 @@ spec:
           rule: '!(has(self.spec.caSecretName) || has(self.spec.authority)) || self.spec.listeners.exists(l, has(l.tls) && l.tls)'
         - message: 'caSecretName and its deprecated alias authority differ: remove authority'
           rule: '!has(self.spec.caSecretName) || !has(self.spec.authority) || self.spec.caSecretName == self.spec.authority'
-        - message: 'the operator of 0.4 would ignore layout and allowPlaintext: upgrade it first'
-          rule: '!has(self.status) || !has(self.status.clusterId) || has(self.status.operatorVersion) || !(has(self.spec.layout) && self.spec.layout == ''Strimzi'') && self.spec.listeners.all(l, !has(l.allowPlaintext) || !l.allowPlaintext)'
         - message: 'layout cannot change, because it names the volumes and addresses: restore it'
           rule: (has(self.spec.layout) && self.spec.layout == 'Strimzi') == (has(oldSelf.spec.layout) && oldSelf.spec.layout == 'Strimzi') || (has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'LayoutMismatch'))
         - message: 'storage.volumeId cannot change, because it names the PVCs: restore it'

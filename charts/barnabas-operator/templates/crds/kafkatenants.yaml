@@ -44,10 +44,10 @@ spec:
             description: The access that the selected namespaces get to a Kafka cluster.
             properties:
               allowBrokerConfigs:
-                description: 'Lets the tenant''s users read the broker configs that ksqlDB needs: `authorizer.class.name`, `default.replication.factor`, `delete.topic.enable` and `num.partitions`. Needs `extensions: Enabled` in the KafkaCluster.'
+                description: 'Lets the tenant''s users read the broker configs that ksqlDB needs: `authorizer.class.name`, `default.replication.factor`, `delete.topic.enable` and `num.partitions`.'
                 type: boolean
               allowTopicAdmin:
-                description: 'Lets KafkaUsers hold `Create`, `Alter`, `AlterConfigs` and `All` on the tenant''s topics despite `limits`, `topicConfigs` and replica rules, which the brokers then enforce. Needs `extensions: Enabled` in the KafkaCluster. Unsetting either revokes those ACLs.'
+                description: Lets KafkaUsers hold `Create`, `Alter`, `AlterConfigs` and `All` on the tenant's topics despite `limits`, `topicConfigs` and replica rules, which the brokers then enforce. Unsetting it revokes those ACLs.
                 type: boolean
               clusterRef:
                 description: The KafkaCluster to grant access to. It must be in the same namespace as this resource.
@@ -173,7 +173,7 @@ spec:
                   x-kubernetes-validations:
                   - message: 'is not a number: write it like 100, 500M or 10Gi, without B or %'
                     rule: type(self) in [int] || type(self) in [string] && isQuantity(self)
-                description: 'Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited. `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times `retention.bytes`, before replication; each KafkaTopic must then set both. For a tiered topic, `local.retention.bytes` counts instead, if set. `remoteStorageBytes` limits the sum of `partitions` times `retention.bytes` over tiered topics, which must then set both. `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage` (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each must then set it in `quotas`. The other keys limit real usage, and need `extensions: Enabled` in the KafkaCluster: `storedBytes` (before replication), `groups`, `transactionalIds` and `schemas` in the whole cluster; `sharedProducerByteRate`, `sharedConsumerByteRate`, `sharedRequestPercentage`, `connections` and `producerIdRate` on each broker.'
+                description: 'Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited. `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times `retention.bytes`, before replication; each KafkaTopic must then set both. For a tiered topic, `local.retention.bytes` counts instead, if set. `remoteStorageBytes` limits the sum of `partitions` times `retention.bytes` over tiered topics, which must then set both. `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage` (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each must then set it in `quotas`. The other keys limit real usage: `storedBytes` (before replication), `groups`, `transactionalIds` and `schemas` in the whole cluster; `sharedProducerByteRate`, `sharedConsumerByteRate`, `sharedRequestPercentage`, `connections` and `producerIdRate` on each broker.'
                 maxProperties: 17
                 type: object
                 x-kubernetes-validations:

@@ -1,7 +1,7 @@
 //! Executes the steps that move nodes between the StrimziPodSets and the StatefulSets.
 
 use barnabas_crds::condition::{ADOPTING, NODE_MAY_STOP};
-use barnabas_crds::labels::{FENCED, MANAGED_BY};
+use barnabas_crds::labels::MANAGED_BY;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
@@ -39,19 +39,6 @@ pub(super) async fn execute(scope: &Scope, node: &Node, step: NodeStep) -> Resul
         NodeStep::AwaitRelease => await_release(scope, node).await,
         NodeStep::List => edit_pods(scope, node, node.strimzi_pod()).await,
     }
-}
-
-/// Creates the nodes' ServiceAccount as the operator would. If the operator of 0.4.0 still runs, it
-/// then stalls instead of starting pods on Strimzi's volumes.
-pub(super) async fn fence(Scope { namespace, name }: &Scope) -> Result<()> {
-    let account = format!("{name}-broker");
-    if namespace.find(ACCOUNT, &account).await?.is_none() {
-        let labels = json!({MANAGED_BY.0: MANAGED_BY.1, FENCED: name});
-        let metadata = json!({"name": account, "labels": labels});
-        let account = json!({"apiVersion": "v1", "kind": ACCOUNT.name, "metadata": metadata});
-        namespace.create(ACCOUNT, &account).await?;
-    }
-    Ok(())
 }
 
 /// Deletes the objects that outlive a KafkaCluster. The Secret has copies of Strimzi's CAs.

@@ -1,7 +1,7 @@
 //! Takes objects out of reach of Strimzi's garbage collection, and puts them back.
 
 use barnabas_crds::cluster::Layout;
-use barnabas_crds::labels::{CLUSTER, FENCED, MANAGED_BY};
+use barnabas_crds::labels::{CLUSTER, MANAGED_BY};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 
@@ -85,7 +85,7 @@ pub(super) fn take_over(cluster: &str, object: &Resource) -> Value {
     if object.kind == SERVICE.name {
         patch["metadata"]["labels"] = json!({MANAGED_BY.0: MANAGED_BY.1, CLUSTER: cluster});
     } else if object.kind == SECRET.name && name_in(&object.metadata).ends_with("-cert") {
-        patch["metadata"]["labels"][FENCED] = json!(cluster);
+        patch["metadata"]["labels"][CLUSTER] = json!(cluster);
     }
     patch
 }

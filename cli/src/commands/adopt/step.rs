@@ -23,7 +23,6 @@ pub(super) enum Step {
     Check,
     /// Protects the PVCs, Services and CAs from the deletion of Strimzi's resources.
     ReleaseOwners,
-    Fence,
     CreateCluster,
     /// A step of the node with this ID.
     Node(i32, NodeStep),
@@ -165,7 +164,7 @@ fn forward(found: &Found, count: usize, done: &Done) -> Result<Step> {
     }
     ensure_paused(found)?;
     if found.cluster.is_none() {
-        return Ok(done.pending([Step::ReleaseOwners, Step::Fence]).unwrap_or(Step::CreateCluster));
+        return Ok(done.pending([Step::ReleaseOwners]).unwrap_or(Step::CreateCluster));
     }
     let repair = || own.iter().find_map(|node| reclaim(node, done));
     if let Some(step) = done.pending([Step::ReleaseOwners]).or_else(repair) {

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
-use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::link::{DesiredState, Link, LinkPhase, LinkState, LinkStatus, SealForm};
+use barnabas_metadata::link::{DesiredState, Link, LinkPhase, LinkState, LinkStatus};
 use clap::Args;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -136,9 +135,6 @@ pub(super) async fn fail_over(cluster: &Cluster, failover: &Failover) -> Result<
         report.warnings.push(tables::possible_loss(status));
         report.warnings.extend(uncounted);
     }
-    if failover.dry_run {
-        report.warnings.extend(seal_warning(cluster, &status.link).await);
-    }
     report.failures.extend(outcome.err());
     Ok(report)
 }
@@ -152,20 +148,7 @@ async fn preview(mut session: Session<'_, Cluster>) -> Result<Report> {
         let text = format!("a promotion would wait for {}", awaited(&status));
         report.failures.push(Error::Unhealthy(text));
     }
-    report.warnings.extend(seal_warning(session.api, &status.link).await);
     Ok(report)
-}
-
-/// Warns if a cut-over would append control records.
-async fn seal_warning(cluster: &Cluster, link: &Link) -> Option<String> {
-    let level = Box::pin(cluster.extensions_level()).await.ok()??;
-    (!has_cut_over(link) && SealForm::at_level(level) == SealForm::Record).then(|| {
-        format!(
-            "a cut-over would add a control record to each partition, which breaks Debezium's \
-             schema history and which some clients deliver. To avoid it, run `barnabas feature \
-             upgrade {EXTENSIONS_FEATURE}=2`, which prevents a rollback to Barnabas 0.4.0"
-        )
-    })
 }
 
 /// Succeeds only if the link is promoted, and returns `Unhealthy` only if it is known not to be.

@@ -7,7 +7,7 @@ use barnabas_metadata::link::{
 };
 use tokio::time::{sleep, timeout};
 
-use crate::admin::extensions::explain_old_controller;
+use crate::admin::extensions::explain_kafka_controller;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 
@@ -45,7 +45,7 @@ impl LinkApi for Cluster {
         expected: Option<&LinkDefinition>,
     ) -> Result<()> {
         let outcome = Box::pin(self.put_link(name, definition, expected)).await;
-        Ok(outcome.map_err(explain_old_controller)?)
+        Ok(outcome.map_err(explain_kafka_controller)?)
     }
 }
 

@@ -90,7 +90,7 @@ async fn require_barnabas(to: &RegistryClient) -> Result<Value> {
     {
         return Ok(identity);
     }
-    let text = "the destination is not a Barnabas registry newer than 0.3.0: check --registry";
+    let text = "the destination is not a Barnabas registry: check --registry";
     Err(Error::Failed(text.to_owned()))
 }
 

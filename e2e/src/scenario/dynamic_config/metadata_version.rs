@@ -46,18 +46,9 @@ pub(super) fn run(fixture: &Fixture<'_>, image: &str) -> Result<()> {
         fixture.patch_spec(CLUSTER, &json!({"metadataVersion": requested}))?;
         fixture.until_condition(CLUSTER, "Stalled", reason, READY_TIMEOUT)?;
     }
-    for (requested, expected) in [(None, 0), (Some(1), 1)] {
-        fixture
-            .patch_spec(CLUSTER, &json!({"metadataVersion": null, "formatVersion": requested}))?;
-        fixture.kubernetes.until("the format version is reported", READY_TIMEOUT, || {
-            let cluster = fixture.await_reconciled_cluster(CLUSTER, READY_TIMEOUT)?;
-            let found = &cluster["status"]["formatVersion"];
-            ensure!(*found == json!(expected), "{requested:?} results in {found}");
-            Ok(true)
-        })?;
-    }
-    fixture.patch_spec(CLUSTER, &json!({"formatVersion": 0}))?;
-    fixture.until_condition(CLUSTER, "Stalled", "FormatVersionDowngrade", READY_TIMEOUT)?;
+    fixture.patch_spec(CLUSTER, &json!({"metadataVersion": null, "formatVersion": 0}))?;
+    let status = fixture.await_reconciled_cluster(CLUSTER, READY_TIMEOUT)?["status"].take();
+    ensure!(status["formatVersion"] == 1, "{status}");
     ensure!(fixture.pod_uid(CLUSTER)? == pod, "a version change restarted the broker");
     Ok(())
 }

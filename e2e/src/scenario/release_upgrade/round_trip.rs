@@ -2,12 +2,11 @@
 
 use barnabas_testkit::deployment::OPERATOR_NAMESPACE;
 use barnabas_testkit::error::Result;
-use barnabas_testkit::release::LOCAL_REGISTRY;
 use serde_json::json;
 
 use super::{
-    CLUSTER, ROLLOUT_TIMEOUT, accepts_manifests_of, create_user_and_produce, enable_security,
-    install_earlier, install_next, verify_record,
+    CLUSTER, IMAGE, ROLLOUT_TIMEOUT, create_user_and_produce, install_earlier, install_next,
+    verify_record,
 };
 use crate::scenario::brokers::{Brokers, TOPIC};
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
@@ -16,36 +15,31 @@ use crate::scenario::steady_load::SteadyLoad;
 const DURABLE_ACKS: &str = "barnabas.log.durable.acks";
 
 /// Default Java and librdkafka producers, which run through changes of the brokers' image.
-pub(super) struct Rollouts<'a> {
+struct Rollouts<'a> {
     fixture: &'a Fixture<'a>,
     loads: [SteadyLoad<'a>; 2],
 }
 
-/// Follows the upgrade guide for a cluster without `spec.image`, from the release of `commit`.
-pub(in crate::scenario) fn run(fixture: &Fixture<'_>, version: &str, commit: &str) -> Result<()> {
-    let release = install_earlier(fixture, version, commit)?;
-    enable_security(fixture)?;
-    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+/// Follows the upgrade guide for a cluster without `spec.image`.
+pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    install_earlier(fixture, json!({}))?;
     let user = create_user_and_produce(fixture)?;
-    let brokers = Brokers::new(fixture, CLUSTER);
-    brokers.create_topic("")?;
     let mut rollouts = Rollouts::start(fixture)?;
     rollouts.upgrade()?;
-    rollouts.roll_back(&format!("{LOCAL_REGISTRY}/broker:{version}"))?;
+    rollouts.roll_back(IMAGE)?;
     verify_record(&user)?;
     rollouts.upgrade_and_opt_out()?;
     rollouts.verify()?;
-    verify_record(&user)?;
-    accepts_manifests_of(fixture, &release)
+    verify_record(&user)
 }
 
 impl<'a> Rollouts<'a> {
-    pub(super) fn start(fixture: &'a Fixture<'a>) -> Result<Self> {
+    fn start(fixture: &'a Fixture<'a>) -> Result<Self> {
         let java = Brokers::new(fixture, CLUSTER).java_load()?;
         Ok(Self { fixture, loads: [java, SteadyLoad::librdkafka(fixture, CLUSTER, TOPIC)?] })
     }
 
-    pub(super) fn upgrade(&mut self) -> Result<()> {
+    fn upgrade(&mut self) -> Result<()> {
         self.await_image(&install_next(self.fixture)?)
     }
 
@@ -62,7 +56,7 @@ impl<'a> Rollouts<'a> {
     }
 
     /// Returns to the previous revision of the chart, whose brokers run `image`.
-    pub(super) fn roll_back(&mut self, image: &str) -> Result<()> {
+    fn roll_back(&mut self, image: &str) -> Result<()> {
         let options = ["--namespace", OPERATOR_NAMESPACE, "--wait", "--timeout=120s"];
         self.fixture
             .kubernetes
@@ -71,7 +65,7 @@ impl<'a> Rollouts<'a> {
     }
 
     /// Fails on a failed send or a lost record.
-    pub(super) fn verify(self) -> Result<()> {
+    fn verify(self) -> Result<()> {
         self.loads.into_iter().try_for_each(SteadyLoad::verify)
     }
 

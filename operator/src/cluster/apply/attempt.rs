@@ -35,13 +35,8 @@ pub(super) fn in_kafka(request: &AdminRequest) -> String {
         AdminRequest::RaiseMetadataVersion(version) => {
             format!("raise metadata.version to {version}")
         }
-        AdminRequest::RaiseFormatVersion(level) => {
-            format!("raise barnabas.format.version to {level}")
-        }
         AdminRequest::MakeQuorumDynamic => "raise kraft.version to 1".to_owned(),
-        AdminRequest::SetExtensionsLevel(level) => {
-            format!("set barnabas.extensions.version to {level}")
-        }
+        AdminRequest::DisableExtensions => "set barnabas.extensions.version to 0".to_owned(),
         AdminRequest::SetDefaultQuotas { .. } | AdminRequest::ExemptFromQuotas(_) => {
             "set the default user quotas".to_owned()
         }

@@ -29,7 +29,7 @@ use self::secrets::{
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::plan::admission::secrets::find as find_missing;
-use crate::cluster::plan::tls_migration::MigrationState;
+use crate::cluster::plan::node_tls::NodeTls;
 use crate::cluster::resources::custom_certificates::{
     self, CertificateError, CustomTls, IssuerCa, OperatorTls,
 };
@@ -78,7 +78,7 @@ pub(crate) struct Expiry {
 
 /// What the nodes need in their Secret, besides what the spec requests.
 pub(crate) struct NodeNeeds {
-    pub progress: MigrationState,
+    pub tls: NodeTls,
     /// Hosts that external clients connect to.
     pub external: BTreeSet<String>,
     /// Whether a node may still read old console entries.
@@ -93,7 +93,7 @@ type Notice = (&'static str, String);
 struct CertificateCheck {
     /// UID of the KafkaCluster.  A recreated cluster needs a new node Secret.
     uid: String,
-    progress: MigrationState,
+    tls: NodeTls,
     listeners: Vec<Listener>,
     http_apis: Vec<HttpApi>,
     parent_ca_secret: Option<String>,
@@ -142,17 +142,17 @@ impl Certificates {
         client: &Client,
         connections: &Connections,
         spec: &Spec,
-        NodeNeeds { progress, external, keeps_old }: NodeNeeds,
+        NodeNeeds { tls, external, keeps_old }: NodeNeeds,
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key = ClusterKey { namespace: spec.namespace.clone(), cluster: spec.name.clone() };
-        if progress == MigrationState::PLAINTEXT {
+        if !tls.needs_certificates() {
             self.remove(&key);
             connections.set_tls(&key, None);
             connections.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
         }
-        if let Some(checked) = self.cached_check(&key, spec, progress, &external) {
+        if let Some(checked) = self.cached_check(&key, spec, tls, &external) {
             return Ok(Ok(checked.unusable));
         }
         let parent = parent(client, spec, now).await?;
@@ -173,17 +173,15 @@ impl Certificates {
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let mut expires = Expiry::new(spec, &leaf, &listener_data, &trust, now);
         expires.unrelated_ca = custom.unrelated_ca_warning();
-        let tls = progress.uses_tls.then(|| identity(spec, &trust.nodes, &leaf, now)).transpose();
-        let tls = match tls {
-            Ok(tls) => tls,
+        match tls.is_accepted().then(|| identity(spec, &trust.nodes, &leaf, now)).transpose() {
+            Ok(identity) => connections.set_tls(&key, identity),
             Err(conflict) => return Ok(Err(conflict)),
-        };
-        connections.set_tls(&key, tls);
+        }
         connections.set_trust(&key, Some(Arc::new(trust)));
         let mut all = self.0.lock().unpoisoned();
         let checked = CertificateCheck {
             uid: spec.owner.uid.clone(),
-            progress,
+            tls,
             listeners: spec.listeners.clone(),
             http_apis: spec.http_apis.clone(),
             parent_ca_secret: spec.parent_ca_secret.clone(),
@@ -233,13 +231,13 @@ impl Certificates {
         &self,
         key: &ClusterKey,
         spec: &Spec,
-        progress: MigrationState,
+        tls: NodeTls,
         external: &BTreeSet<String>,
     ) -> Option<CertificateCheck> {
         let checked = self.0.lock().unpoisoned();
         let is_same = |it: &&CertificateCheck| {
             it.uid == spec.owner.uid
-                && it.progress == progress
+                && it.tls == tls
                 && it.listeners == spec.listeners
                 && it.http_apis == spec.http_apis
                 && it.parent_ca_secret == spec.parent_ca_secret

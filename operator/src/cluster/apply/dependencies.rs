@@ -82,9 +82,8 @@ pub(crate) fn waits_for(
             | PlanStep::Kafka(
                 AdminRequest::Cordon { .. }
                 | AdminRequest::RaiseMetadataVersion(_)
-                | AdminRequest::RaiseFormatVersion(_)
                 | AdminRequest::MakeQuorumDynamic
-                | AdminRequest::SetExtensionsLevel(_)
+                | AdminRequest::DisableExtensions
                 | AdminRequest::RemoveVoter { .. },
             ),
             _,

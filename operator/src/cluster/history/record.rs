@@ -43,8 +43,6 @@ pub(crate) struct Attempt {
     pub nodes: BTreeMap<i32, Progress>,
     /// The level of `metadata.version` before the rollout.
     pub metadata_version: Option<i16>,
-    /// The level of `barnabas.format.version` before the rollout.
-    pub format_version: Option<i16>,
     /// When the last probe round ended.
     pub probed_at: Option<i64>,
 }

@@ -37,14 +37,15 @@ pub(crate) struct PoolRevision {
     config: Configs,
 }
 
-/// A revision that all nodes have run, with the properties of its image.
+/// A revision that all nodes have run, and where they ran.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct GoodRevision {
     pub revision: Revision,
     /// The pools that were restricted to the operator's CPU architecture.
     pub own_architecture: BTreeSet<String>,
+    /// Always true. Release 0.5.0 cannot parse the record without it.
     pub supports_tls: bool,
-    /// Whether the brokers served the console, which shows that the image has it.
+    /// Whether the brokers served the console. If not, it is rolled back with the image.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_console: bool,
 }

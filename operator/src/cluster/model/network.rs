@@ -12,7 +12,6 @@ use serde_json::json;
 use tokio::sync::Notify;
 
 use super::api::annotation;
-use super::extensions::has_old_image;
 use super::world::World;
 use super::{protocol, rules};
 use crate::cluster::io::{Io, ProbeKind};
@@ -81,12 +80,12 @@ impl Network {
     }
 }
 
-/// Hides the pod of a bucket or image check from the kubelets, and lets it finish at once.
+/// Hides the pod of a bucket check from the kubelets, and lets it finish at once.
 fn run_check(request: &mut Request) {
     "checks".clone_into(&mut request.kind);
     if request.is_apply {
         let pod = &mut request.body;
-        let exit = json!({"exitCode": i32::from(has_old_image(pod)), "message": "checked"});
+        let exit = json!({"exitCode": 0, "message": "checked"});
         let status = json!({"name": "broker", "state": {"terminated": exit}});
         pod["status"] = json!({"containerStatuses": [status]});
     }

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_crds::cluster::Extensions;
-
 use super::api::{
     CLAIMS, CLUSTERS, SETS, admit_pod, annotation, is_terminating, name, ordinal, ordinals, uid,
 };
 use super::eviction::is_ready;
-use super::extensions::has_old_image;
 use super::kafka::REPLICATED;
 use super::world::World;
 use crate::cluster::plan::client_hold::HOLD_TOKEN;
@@ -61,11 +58,6 @@ pub(super) fn check_and_handle(world: &mut World, request: &Request) -> Reply {
 
 /// What must hold after every step.
 pub(super) fn assert_invariants(world: &World) {
-    if world.kafka.extensions.as_ref().is_some_and(|it| it.level > 0) {
-        let templates = world.api.list(SETS).map(|it| &it["spec"]["template"]);
-        let mut all = world.api.list("pods").chain(templates);
-        assert!(!all.any(has_old_image), "a node gets an image that enforces no tenant");
-    }
     for (id, (claim, volume)) in &world.volumes {
         let exists =
             world.api.get(CLAIMS, claim).is_some_and(|it| uid(it) == volume && !is_terminating(it));
@@ -145,11 +137,6 @@ pub(super) fn assert_undisturbed(world: &World, before: &World) {
 
 pub(super) fn assert_converged(world: &World, spec: &Spec) {
     let kafka = &world.kafka;
-    if let Some(extensions) = &kafka.extensions {
-        let is_enabled = spec.extensions == Some(Extensions::Enabled);
-        assert_eq!(extensions.level, i16::from(is_enabled));
-        assert!(kafka.brokers.iter().all(|id| extensions.without_links.contains(id) != is_enabled));
-    }
     assert_eq!(awaited_token(world), None, "a broker still rejects clients");
     assert_eq!(kafka.running, spec.nodes().map(|(id, _)| id).collect());
     assert_eq!(kafka.brokers, spec.nodes().filter(|it| it.1.broker).map(|(id, _)| id).collect());

@@ -4,7 +4,6 @@ use k8s_openapi::ByteString;
 use serde_json::{Value, json};
 
 use super::api::{SETS, annotation};
-use super::extensions::{OLD_IMAGE, has_old_image};
 use super::network::Interruption;
 use super::operator::Model;
 use super::world::World;
@@ -24,7 +23,8 @@ const OIDC: &str = "{listener: scram, url: 'https://kafka.test/', \
 fn run(seed: u64) {
     println!("seed {seed} with Secrets");
     let mut world = World::new(seed);
-    let (replicas, image) = ([1, 3][world.random(2)], [OLD_IMAGE, "broker:1.0.0"][world.random(2)]);
+    let (replicas, image) =
+        ([1, 3][world.random(2)], ["broker:0.5.0", "broker:1.0.0"][world.random(2)]);
     let pools = format!("nodePools: [{{name: a, replicas: {replicas}}}]");
     let fields = format!("{pools}, image: '{image}', listeners: [{SCRAM}, {OPEN}]");
     let mut model = Model::start(world, &fields);
@@ -70,7 +70,7 @@ fn random_edit(world: &mut World, open: &str) -> String {
         _ => (SSO, OIDC),
     };
     let listeners: Vec<&str> = [SCRAM, sso, open].into_iter().filter(|it| !it.is_empty()).collect();
-    let image = [OLD_IMAGE, "broker:1.0.0", "broker:1.0.1", "broker:typo"][world.random(4)];
+    let image = ["broker:0.5.0", "broker:1.0.0", "broker:1.0.1", "broker:typo"][world.random(4)];
     let maintenance = ["{}", "{paused: true}"][world.random(2)];
     format!(
         "listeners: [{}], console: {console}, image: '{image}', maintenance: {maintenance}",
@@ -88,14 +88,12 @@ fn provide(world: &mut World, name: &str) {
     }
 }
 
-/// A broker fails to start with a console that its image lacks, or without the console's files.
+/// A broker fails to start without the console's files.
 fn assert_pods_can_start(world: &World) {
     let entries = world.api.get("secrets", "events-tls").map_or(&Value::Null, |it| &it["data"]);
     let templates = world.api.list(SETS).map(|it| &it["spec"]["template"]);
     for pod in world.api.list("pods").chain(templates) {
         let config = annotation(pod, CONFIG);
-        let has_console = config.contains("console.listener=");
-        assert!(!has_console || !has_old_image(pod), "an old image gets the console");
         for entry in config.lines().filter_map(|it| entry_in(it.split_once('=')?.1)) {
             assert!(entries[entry].is_string(), "a node needs the missing entry {entry}");
         }

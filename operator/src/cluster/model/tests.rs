@@ -5,7 +5,7 @@ use barnabas_crds::preview::predict;
 use serde_json::{Value, json};
 
 use super::api::{CLAIMS, CLUSTERS, SETS, annotation};
-use super::extensions::OLD_IMAGE;
+use super::extensions::ExtensionsFeature;
 use super::network::Interruption;
 use super::operator::Model;
 use super::world::World;
@@ -50,38 +50,21 @@ pub(super) fn seeds() -> std::ops::Range<u64> {
 #[test]
 #[ignore = "slow"]
 fn keeps_guarantees_for_more_seeds() {
-    for seed in seeds() {
-        user::run(seed);
-        if seed.is_multiple_of(4) {
-            user::run_with_extensions(seed);
-        }
-    }
+    seeds().for_each(user::run);
 }
 
 #[test]
-fn keeps_guarantees_with_extensions() {
-    (0..2).for_each(user::run_with_extensions);
-}
-
-#[test]
-fn recreates_nodes_while_downgrade_waits_for_them() {
-    let mut model = user::start_with_extensions(0, &pool(1));
-    model.world().api.delete(SETS, "events-a");
-    (0..4).for_each(|_| model.world().tick());
-    model.edit(&format!("extensions: Disabled, image: '{OLD_IMAGE}'"));
-    model.settle();
-}
-
-#[test]
-fn holds_old_image_for_tenants_even_if_status_missed_raise() {
-    let mut model = user::start_with_extensions(0, &pool(1));
-    user::set_in_use(&model, true);
-    model.world().api.patch(CLUSTERS, "events", &json!({"status": {"extensions": "Disabled"}}));
-    model.edit(&format!("extensions: Disabled, image: '{OLD_IMAGE}'"));
+fn disables_extensions_once_unused_and_without_restart() {
+    let mut world = World::new(0);
+    world.kafka.extensions = Some(ExtensionsFeature { level: 2, is_in_use: true });
+    let mut model = Model::start(world, &pool(3));
+    model.edit("extensions: Disabled");
     (0..6).for_each(|_| model.step(None));
-    assert!(restarts(&model).is_empty());
-    user::set_in_use(&model, false);
+    assert_eq!(model.condition("Reconciling")["reason"], "DisablingExtensions");
+    model.world().kafka.extensions.as_mut().unwrap().is_in_use = false;
     model.settle();
+    assert_eq!(model.resource()["status"]["extensions"], "Disabled");
+    assert!(restarts(&model).is_empty());
 }
 
 /// Repeats an edit, and kills the operator before another write each time. `stride` skips writes.

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::api::{CLAIMS, CLUSTERS, SETS, owners};
-use super::extensions::{ExtensionsFeature, OLD_IMAGE};
 use super::network::Interruption;
 use super::operator::Model;
 use super::rules;
@@ -35,38 +34,6 @@ pub(super) fn run(seed: u64) {
     if user.random(2) == 0 {
         user.take_break();
     }
-}
-
-/// Toggles the extensions and changes the image, while tenants and links come and go.
-pub(super) fn run_with_extensions(seed: u64) {
-    println!("seed {seed} with extensions");
-    let model = start_with_extensions(seed, "nodePools: [{name: a, replicas: 3}]");
-    let mut user = User { model, may_lack_rollback: false };
-    for _ in 0..4 {
-        set_in_use(&user.model, user.random(2) == 0);
-        let extensions = ["Enabled", "Disabled"][user.random(2)];
-        let image = [OLD_IMAGE, "broker:1.0.0"][user.random(2)];
-        user.model.edit(&format!("extensions: {extensions}, image: '{image}'"));
-        (0..user.random(20)).for_each(|_| user.step(true));
-    }
-    user.model.world().rejected_kind = None;
-    set_in_use(&user.model, false);
-    let extensions = ["Enabled", "Disabled"][user.random(2)];
-    user.model.edit(&format!("extensions: {extensions}, image: 'broker:1.0.1'"));
-    user.model.settle();
-}
-
-pub(super) fn start_with_extensions(seed: u64, fields: &str) -> Model {
-    let mut world = World::new(seed);
-    world.kafka.extensions = Some(ExtensionsFeature::default());
-    Model::start(world, &format!("extensions: Enabled, {fields}"))
-}
-
-/// Creates a tenant or a link if the level allows it, or deletes all.
-pub(super) fn set_in_use(model: &Model, is_in_use: bool) {
-    let mut world = model.world();
-    let extensions = world.kafka.extensions.as_mut().unwrap();
-    extensions.is_in_use = is_in_use && extensions.level > 0;
 }
 
 struct User {

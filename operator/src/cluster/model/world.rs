@@ -283,9 +283,6 @@ impl World {
         let has_role = |role: &str| pod["metadata"]["labels"][role] == "true";
         let initial = map.map_or_default(voters_of).into_iter().map(ordinal).collect();
         let joins = has_role(labels::CONTROLLER) && !arguments.contains(NO_AUTO_JOIN);
-        if let Some(extensions) = &mut self.kafka.extensions {
-            extensions.register(id, pod);
-        }
         let is_ready = self.kafka.start(id, initial, has_role(labels::BROKER), joins);
         self.set_status(name, &json!({"running": {"startedAt": started.to_string()}}), is_ready);
     }

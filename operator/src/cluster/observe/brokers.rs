@@ -149,16 +149,14 @@ async fn query(
     let min_isr = admin.min_isr(&topics).await?;
     let names = [defaults::MANAGED, &dynamic::NAMES, &dynamic::BACKUP_RETENTION].concat();
     let defaults = admin.defaults(&names).await?;
-    let levels = match quorum.leader {
-        Some(_) if spec.adoption.is_none() => {
-            admin.feature_levels(spec.extensions).await.unwrap_or_default()
+    let (mut metadata_levels, mut own_levels) = (None, None);
+    if quorum.leader.is_some() {
+        own_levels = admin.own_levels(spec.disables_extensions).await.ok();
+        if spec.adoption.is_none() {
+            metadata_levels = admin.metadata_levels().await.unwrap_or_default();
         }
-        _ => None,
-    };
-    let [metadata_levels, format_levels, extension_levels] =
-        levels.map_or_default(|all| all.map(Some));
+    }
     let default_quotas = admin.default_quotas().await?;
-    let lacks_tls = !admin.supports_tls().await?;
     let has_static_quorum =
         spec.layout.may_have_static_quorum() && !admin.has_dynamic_quorum().await?;
     Ok(KafkaState {
@@ -171,12 +169,10 @@ async fn query(
         defaults,
         default_quotas,
         metadata_levels,
-        format_levels,
-        extension_levels,
+        own_levels,
         inherited_quotas: InheritedQuotas::new(),
         quorum,
         unregistered_controllers: BTreeSet::new(),
-        lacks_tls,
         accepts_durability_default: false,
     })
 }

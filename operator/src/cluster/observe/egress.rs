@@ -1,4 +1,4 @@
-//! Reads the NetworkPolicies, links and Services that determine a cluster's egress rules.
+//! Reads the NetworkPolicies and Services that determine a cluster's egress rules.
 
 use barnabas_crds::KafkaClusterLink;
 use k8s_openapi::api::core::v1::Service;
@@ -12,7 +12,7 @@ use crate::cluster::spec::Spec;
 /// Maximum number of NetworkPolicies read per namespace.
 const POLICIES_MAX: u32 = 1000;
 
-/// Reads the inputs. Links and Services are read only in a namespace with egress policies.
+/// Reads the inputs. Services are read only in a namespace with egress policies.
 ///
 /// # Errors
 ///
@@ -21,6 +21,7 @@ pub(super) async fn read(
     client: &Client,
     spec: &Spec,
     admitted: &Spec,
+    links: &[KafkaClusterLink],
 ) -> kube::Result<EgressInputs> {
     let mut inputs = EgressInputs::default();
     if spec.network_policy {
@@ -32,16 +33,8 @@ pub(super) async fn read(
     if inputs.isolating.is_empty() {
         return Ok(inputs);
     }
-    let api: Api<KafkaClusterLink> = Api::namespaced(client.clone(), &spec.namespace);
-    let links = match api.list(&ListParams::default()).await {
-        // The CRD is optional.
-        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
-        links => links?.items,
-    };
     for link in links {
-        if link.spec.cluster_ref.name == spec.name && link.metadata.deletion_timestamp.is_none() {
-            inputs.add_source(&link.spec.source);
-        }
+        inputs.add_source(&link.spec.source);
     }
     let keys = &services(spec, &inputs) | &services(admitted, &inputs);
     for key in keys {

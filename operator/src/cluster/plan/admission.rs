@@ -6,7 +6,7 @@
 mod addresses;
 pub(crate) mod bucket;
 pub(crate) mod checks;
-pub(crate) mod image;
+mod links;
 mod maintenance;
 mod previous;
 pub(crate) mod secrets;
@@ -18,8 +18,8 @@ use barnabas_crds::KafkaCluster;
 
 use self::checks::{CheckKind, Checks, PendingCheck};
 use super::desired::{self, DesiredState};
+use super::node_tls::{NodeTls, have_certificates};
 use super::step::PlanStep;
-use super::tls_migration::have_certificates;
 use super::{hibernation, recovery};
 use crate::cluster::conflict::Conflict;
 use crate::cluster::history::History;
@@ -137,17 +137,21 @@ struct Admission<'a> {
 impl Admission<'_> {
     /// Each stage sees what the ones before it have let through.
     fn run(&mut self, requested: &Spec) -> Result<Admitted, PendingCheck> {
-        let spec =
-            bucket::keep_retention(self.validate(requested), self.history, &self.state.observed);
-        if self.holds.blocks() == Blocks::Edits {
-            let admitted = Admitted::of(self.resource, previous::settings(&spec, self.history));
-            let has_nodes = self.state.observed.has_any_nodes(&admitted);
-            return if has_nodes { self.check_secrets(admitted) } else { Ok(admitted) };
-        }
-        if self.hibernates(&spec) {
+        let observed = &self.state.observed;
+        let mut spec = bucket::keep_retention(self.validate(requested), self.history, observed);
+        spec.runs_links =
+            links::are_mounted(&spec, self.history.admitted(&spec).as_ref(), observed);
+        if self.holds.blocks() != Blocks::Edits && self.hibernates(&spec) {
             return Ok(Admitted { hibernates: true, ..Admitted::of(self.resource, spec) });
         }
-        let spec = self.check_image(spec)?;
+        let plaintext = NodeTls::of(observed).problem();
+        self.holds
+            .extend(plaintext.map(|it| Hold::problem(Held::Spec, it).blocking(Blocks::Edits)));
+        if self.holds.blocks() == Blocks::Edits {
+            let admitted = Admitted::of(self.resource, previous::settings(&spec, self.history));
+            let has_nodes = observed.has_any_nodes(&admitted);
+            return if has_nodes { self.check_secrets(admitted) } else { Ok(admitted) };
+        }
         let spec = self.check_bucket(spec)?;
         self.check_leftover_cas(&spec)?;
         if self.holds.blocks() == Blocks::Nodes {
@@ -190,18 +194,6 @@ impl Admission<'_> {
         !self.holds.has(Held::Hibernation)
     }
 
-    fn check_image(&mut self, spec: Spec) -> Result<Spec, PendingCheck> {
-        let result = self.checks.image.as_ref().ok_or_else(|| CheckKind::Image.of(spec.clone()))?;
-        let Some(unverified) = result else { return Ok(spec) };
-        let observed = &self.state.observed;
-        let (spec, health) = image::withhold(spec, unverified, self.history, observed);
-        // Only a new cluster waits. Others restart with their last image, which may end the hold.
-        let waits = health.stalled.is_none() && self.history.admitted(&spec).is_none();
-        let blocks = if waits { self.blocks_new_cluster(&spec) } else { Blocks::Nothing };
-        self.holds.extend([Hold::problem(Held::Image, health).blocking(blocks)]);
-        Ok(spec)
-    }
-
     fn check_bucket(&mut self, spec: Spec) -> Result<Spec, PendingCheck> {
         let Some(pending) = &self.checks.bucket else {
             // The check must not use an image that was rolled back.
@@ -230,9 +222,10 @@ impl Admission<'_> {
 
     /// Adds no hold: `status.rollout` reports the rollback.
     fn roll_back(&self, admitted: Admitted) -> Admitted {
-        let Some(spec) = self.history.rolled_back(&admitted, &admitted.request) else {
+        let Some(mut spec) = self.history.rolled_back(&admitted, &admitted.request) else {
             return admitted;
         };
+        spec.runs_links &= links::are_mounted(&spec, Some(&admitted), &self.state.observed);
         Admitted { certified: Box::new(spec.clone()), spec: Box::new(spec), ..admitted }
     }
 

@@ -52,6 +52,11 @@ pub(crate) fn plan(desired: &DesiredState, state: &ClusterState) -> Result<Adopt
 
 /// Asks the rolling update whether it would restart only this node now.
 fn may_stop(target: &Target, state: &ClusterState, nodes: &[Node], id: i32) -> (Reason, String) {
+    if state.live.iter().flat_map(|live| &live.own_levels).any(|it| it.extensions > 0) {
+        let message = "Apache Kafka could not join: delete the tenants and links, and run \
+                       `barnabas feature downgrade barnabas.extensions.version=0`";
+        return (Reason::RollPaused, message.to_owned());
+    }
     let mut nodes = nodes.to_vec();
     for node in &mut nodes {
         if let Some(pod) = &mut node.pod {

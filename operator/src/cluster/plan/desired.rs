@@ -10,11 +10,11 @@ use super::step::{KubeAction, PlanStep};
 use super::{
     addresses, auto_join, budget, client_hold, config_files, cordon, healing, http_apis,
     image_history, metadata_version, pools, quorum, racks, recovery, roll, scale, scaling,
-    tls_migration, unbound_claims,
+    unbound_claims,
 };
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{build, egress};
-use crate::cluster::spec::{Spec, TlsStage};
+use crate::cluster::spec::Spec;
 use crate::cluster::state::ClusterState;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::Rendered;
@@ -31,7 +31,7 @@ pub(crate) struct DesiredState {
     pub blocked: Option<(Reason, String)>,
     /// Pending changes that need no user action.
     pub waits: Vec<String>,
-    /// The conflict that excludes a pool or listener.
+    /// The conflict that excludes a pool.
     pub excluded: Option<Conflict>,
 }
 
@@ -41,12 +41,8 @@ pub(crate) struct DesiredState {
 ///
 /// Fails if a conflict blocks the whole spec.
 pub(super) fn desired_state(spec: &Spec, state: &ClusterState) -> Result<DesiredState, Conflict> {
-    let (observed, live) = (&state.observed, state.live.as_ref());
+    let observed = &state.observed;
     let FeasibleSpec { mut target, excluded, .. } = feasible(spec, state)?;
-    if state.lacks_certificates {
-        target.stage = TlsStage::Plaintext;
-    }
-    let excluded = excluded.or(tls_migration::exclude_conflicting(&mut target, observed, live)?);
     target.quorum_formed |= quorum::formed_before(observed);
     target.static_voters = quorum::static_voters(&target, observed);
     let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut target, state);
@@ -115,7 +111,6 @@ struct FeasibleSpec {
 fn feasible(spec: &Spec, state: &ClusterState) -> Result<FeasibleSpec, Conflict> {
     let (observed, live) = (&state.observed, state.live.as_ref());
     let mut target = Target::draft(spec, &state.remembered);
-    target.stage = tls_migration::stage(&target, observed, live);
     image_history::carry_over(&mut target, observed);
     target.initial_metadata_version = metadata_version::initial(&target, observed);
     let (abandoned, abandoned_conflict) = unbound_claims::abandoned(&target, observed)?;

@@ -45,11 +45,6 @@ pub(crate) fn status(
     })
 }
 
-/// Whether a pod or a template has the console.
-pub(crate) fn is_console_deployed(observed: &Observed) -> bool {
-    deployed_configs(observed).any(|(name, _)| name == HttpApiKind::CONSOLE.config)
-}
-
 /// Whether a pod or a template names a console entry of the node Secret that `spec` does not
 /// need. A missing pod may be recreated from an earlier revision.
 pub(crate) fn may_read_old_console_entries(spec: &Spec, observed: &Observed) -> bool {

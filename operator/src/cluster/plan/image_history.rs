@@ -37,10 +37,8 @@ pub(crate) fn carry_over(target: &mut Target, observed: &Observed) {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
 
-    use serde::Deserialize;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::super::objects::changes;
     use super::*;
@@ -50,33 +48,6 @@ mod tests {
 
     fn with_image(image: Option<&str>) -> Target {
         cluster(|raw| raw.spec.image = image.map(str::to_owned))
-    }
-
-    /// The StatefulSet of `with_image(None)` as rendered by the first release.
-    fn of_first_release() -> Value {
-        let snapshot = "c0544891e4f86477130f96183547974ec6920500:\
-                        operator/src/cluster/build/snapshot.yaml";
-        let output = Command::new("git").args(["show", snapshot]).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let objects = serde_yaml::Deserializer::from_slice(&output.stdout);
-        let mut objects = objects.map(|object| Value::deserialize(object).unwrap());
-        objects.find(|object| object["kind"] == "StatefulSet").unwrap()
-    }
-
-    #[test]
-    #[ignore = "needs git and the history of the repository"]
-    fn upgrade_from_first_release_keeps_pod_template() {
-        let before = of_first_release();
-        let mut observed = running(&with_image(None));
-        let set = serde_json::from_value(before.clone()).unwrap();
-        observed.stateful_sets.insert("events-brokers".to_owned(), set);
-        for image in [None, Some("barnabas/broker:test")] {
-            let mut target = with_image(image);
-            carry_over(&mut target, &observed);
-            let objects = build(&target);
-            let after = objects.iter().find(|it| it.api.kind == "StatefulSet").unwrap();
-            assert_eq!(after.value["spec"]["template"], before["spec"]["template"]);
-        }
     }
 
     /// Returns the architecture that the pods select, given the observed state.

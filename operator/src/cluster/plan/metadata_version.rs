@@ -1,7 +1,7 @@
-//! Decides when `metadata.version` and `barnabas.format.version` are raised. No I/O.
+//! Decides when `metadata.version` is raised. No I/O.
 
 use barnabas_crds::cluster::{
-    ActionType, FormatVersion, METADATA_VERSION, MetadataVersion, MetadataVersionStatus,
+    ActionType, METADATA_VERSION, MetadataVersion, MetadataVersionStatus,
 };
 
 use super::quorum;
@@ -18,42 +18,6 @@ use crate::k8s::pods::PodState;
 use crate::kafka::FeatureLevels;
 use crate::reason::Reason;
 
-/// A feature whose level the spec can raise, and its condition reasons.
-struct Feature {
-    name: &'static str,
-    field: &'static str,
-    level_name: fn(i16) -> String,
-    upgrading: Reason,
-    unsupported: Reason,
-    downgrade: Reason,
-}
-
-const METADATA: Feature = Feature {
-    name: METADATA_VERSION,
-    field: "spec.metadataVersion",
-    level_name: name,
-    upgrading: Reason::UpgradingMetadataVersion,
-    unsupported: Reason::MetadataVersionUnsupported,
-    downgrade: Reason::MetadataVersionDowngrade,
-};
-
-const FORMAT: Feature = Feature {
-    name: FormatVersion::FEATURE,
-    field: "spec.formatVersion",
-    level_name: |level| level.to_string(),
-    upgrading: Reason::UpgradingFormatVersion,
-    unsupported: Reason::FormatVersionUnsupported,
-    downgrade: Reason::FormatVersionDowngrade,
-};
-
-/// A level in the spec that differs from the cluster's.
-struct Request<'a> {
-    feature: Feature,
-    level: i16,
-    levels: &'a FeatureLevels,
-    step: AdminRequest,
-}
-
 /// Returns the version that empty volumes are formatted with, unless it is the image's highest.
 /// It is fixed once the quorum has formed, so that raising the version restarts no pod.
 #[must_use]
@@ -66,7 +30,7 @@ pub(super) fn initial(target: &Target, observed: &Observed) -> Option<String> {
     version.supports_dynamic_quorum().then(|| version.to_string())
 }
 
-/// Proposes the upgrades. They cannot be undone, so they wait until every node runs the spec and no
+/// Proposes the upgrade. It cannot be undone, so it waits until every node runs the spec and no
 /// rollback can follow. `is_settled` is whether the StatefulSets are up to date.
 #[must_use]
 pub(crate) fn propose(
@@ -79,23 +43,22 @@ pub(crate) fn propose(
     if target.rollout_outcome == RolloutOutcome::Failed {
         return proposal;
     }
+    let Some((version, levels)) = request(target, live) else { return proposal };
     let is_steady = is_settled && is_rolled_out(target, nodes);
-    for Request { feature, level, levels, step } in requests(target, live) {
-        // A pending image change may add support for the level.
-        if level < levels.current || (level > levels.supported && is_steady) {
-            continue;
-        }
-        let reason = format!("{} requests {}", feature.field, (feature.level_name)(level));
-        proposal.actions.push(action(ActionType::UpgradeMetadataVersion, reason, []));
-        if is_steady && live.is_some_and(|live| !live.is_degraded()) {
-            proposal.steps.push(PlanStep::Kafka(step));
-        }
+    // A pending image change may add support for the level.
+    if version.level() < levels.current || (version.level() > levels.supported && is_steady) {
+        return proposal;
+    }
+    let reason = format!("spec.metadataVersion requests {version}");
+    proposal.actions.push(action(ActionType::UpgradeMetadataVersion, reason, []));
+    if is_steady && live.is_some_and(|live| !live.is_degraded()) {
+        proposal.steps.push(PlanStep::Kafka(AdminRequest::RaiseMetadataVersion(version)));
     }
     proposal
 }
 
 /// Whether every node runs the spec, and no rollback can follow.
-pub(super) fn is_rolled_out(target: &Target, nodes: &[Node]) -> bool {
+fn is_rolled_out(target: &Target, nodes: &[Node]) -> bool {
     let runs_spec = |node: &Node| {
         node.pod.as_ref().is_some_and(|pod| pod.phase == PodState::Ready && pod.outdated.is_none())
     };
@@ -121,7 +84,26 @@ pub(crate) fn explain(mut health: Health, target: &Target, live: Option<&KafkaSt
         );
         health = health.or_stalled(Reason::MetadataVersionUnknown, message);
     }
-    requests(target, live).iter().fold(health, explain_request)
+    let Some((version, levels)) = request(target, live) else { return health };
+    let [current, supported] = [levels.current, levels.supported].map(name);
+    if version.level() < levels.current {
+        let message = format!(
+            "{METADATA_VERSION} cannot be lowered from {current} to {version}: set \
+             spec.metadataVersion to the current version or remove it"
+        );
+        health.or_stalled(Reason::MetadataVersionDowngrade, message)
+    } else if version.level() > levels.supported {
+        let cause = levels.limit.as_ref().map_or_default(|it| format!(" ({it})"));
+        let message = format!(
+            "not all nodes support {METADATA_VERSION} {version}: upgrade the broker image, or set \
+             spec.metadataVersion to {supported}{cause}"
+        );
+        health.or_stalled(Reason::MetadataVersionUnsupported, message)
+    } else {
+        let message =
+            format!("raising {METADATA_VERSION} to {version} once all nodes are ready and in sync");
+        health.or_reconciling(Reason::UpgradingMetadataVersion, message)
+    }
 }
 
 /// Builds `status.metadataVersion`.
@@ -132,41 +114,14 @@ pub(crate) fn status(live: Option<&KafkaState>) -> Option<MetadataVersionStatus>
     Some(MetadataVersionStatus { current: name(current), available })
 }
 
-fn requests<'a>(target: &Target, live: Option<&'a KafkaState>) -> Vec<Request<'a>> {
-    let Some(live) = live else { return Vec::new() };
-    let version = target.metadata_version.as_deref().and_then(MetadataVersion::from_name);
-    let metadata = version.zip(live.metadata_levels.as_ref()).map(|(version, levels)| {
-        let step = AdminRequest::RaiseMetadataVersion(version);
-        Request { feature: METADATA, level: version.level(), levels, step }
-    });
-    let format = target.format_version.zip(live.format_levels.as_ref()).map(|(level, levels)| {
-        Request { feature: FORMAT, level, levels, step: AdminRequest::RaiseFormatVersion(level) }
-    });
-    metadata.into_iter().chain(format).filter(|it| it.level != it.levels.current).collect()
-}
-
-fn explain_request(health: Health, request: &Request<'_>) -> Health {
-    let Request { feature, level, levels, .. } = request;
-    let Feature { name, field, .. } = feature;
-    let [version, current, supported] =
-        [*level, levels.current, levels.supported].map(feature.level_name);
-    if *level < levels.current {
-        let message = format!(
-            "{name} cannot be lowered from {current} to {version}: set {field} to the current \
-             version or remove it"
-        );
-        health.or_stalled(feature.downgrade, message)
-    } else if *level > levels.supported {
-        let cause = levels.limit.as_ref().map_or_default(|it| format!(" ({it})"));
-        let message = format!(
-            "not all nodes support {name} {version}: upgrade the broker image, or set {field} to \
-             {supported}{cause}"
-        );
-        health.or_stalled(feature.unsupported, message)
-    } else {
-        let message = format!("raising {name} to {version} once all nodes are ready and in sync");
-        health.or_reconciling(feature.upgrading, message)
-    }
+/// The version in the spec, if it differs from the cluster's.
+fn request<'a>(
+    target: &Target,
+    live: Option<&'a KafkaState>,
+) -> Option<(MetadataVersion, &'a FeatureLevels)> {
+    let version = MetadataVersion::from_name(target.metadata_version.as_ref()?)?;
+    let levels = live?.metadata_levels.as_ref()?;
+    (version.level() != levels.current).then_some((version, levels))
 }
 
 /// Brokers that are newer than the operator may report a level that it has no name for.
@@ -180,7 +135,6 @@ mod tests {
     use crate::cluster::fixtures::{running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
-    use crate::cluster::resources::build;
     use crate::cluster::spec::Spec;
 
     /// A cluster at 4.1-IV1 whose nodes support 4.2-IV1.
@@ -227,31 +181,6 @@ mod tests {
             assert_eq!(proposal.actions.len(), proposal.steps.len(), "{requested:?}");
             let health = explain(Health::ready(Reason::BrokersReady, ""), &target, Some(&live));
             assert_eq!((health.ready.0, health.stalled), (true, reason));
-        }
-    }
-
-    #[test]
-    fn raises_format_only_on_request_and_never_lowers_it() {
-        for (requested, current, supported, raised, reason) in [
-            (None, 0, 1, None, None),
-            (Some(0), 0, 1, None, None),
-            (Some(1), 0, 1, Some(1), None),
-            (Some(1), 0, 0, None, Some(Reason::FormatVersionUnsupported)),
-            (Some(1), 1, 1, None, None),
-            (None, 1, 1, None, None),
-            (Some(0), 1, 1, None, Some(Reason::FormatVersionDowngrade)),
-        ] {
-            let (mut target, nodes, mut live) = upgradable(None);
-            let objects = build(&target);
-            target.format_version = requested;
-            assert_eq!(build(&target), objects, "no pod restarts");
-            live.format_levels = Some(FeatureLevels { current, supported, limit: None });
-            let step = raised.map(AdminRequest::RaiseFormatVersion).map(PlanStep::Kafka);
-            assert_eq!(propose(&target, &nodes, Some(&live), true).steps, step.as_slice());
-            let health = explain(Health::ready(Reason::BrokersReady, ""), &target, Some(&live));
-            assert_eq!((health.ready.0, health.stalled), (true, reason));
-            target.rollout_outcome = RolloutOutcome::Pending;
-            assert_eq!(propose(&target, &nodes, Some(&live), true).steps, []);
         }
     }
 

@@ -3,8 +3,6 @@
 //!
 //! Every deletion is a separate action and targets only an observed object.
 
-use std::cmp::Ordering;
-
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Pod, PodSpec, Service};
 use kube::ResourceExt;
@@ -12,18 +10,16 @@ use kube::core::ApiResource;
 use serde_json::Value;
 
 use super::cutover::is_deferred;
+use super::resize;
 use super::step::{KubeAction, RESTARTED};
-use super::unbound_claims::requested;
-use super::{resize, unbound_claims};
+use super::unbound_claims::{self, requested};
 use crate::cluster::conflict::Conflict;
 use crate::cluster::disruption_budget::Budget;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::endpoints::LISTENER;
 use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
-use crate::cluster::resources::{
-    CLAIM_METADATA, CLUSTER_ID, pod_disruption_budget, routes, stage_of,
-};
-use crate::cluster::spec::{Pool, TlsStage, image};
+use crate::cluster::resources::{CLAIM_METADATA, CLUSTER_ID, pod_disruption_budget, routes};
+use crate::cluster::spec::{Pool, image};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::quantity;
@@ -194,23 +190,16 @@ pub(crate) fn restart_reason(target: &Target, set: &StatefulSet, pod: &Pod) -> &
     let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
     // The user's part of the spec is unchanged, so the operator caused the difference.
     let upgraded = !differs(SETTINGS_FINGERPRINT);
-    let stage =
-        |config: Option<&String>| config.map_or(TlsStage::Plaintext, |config| stage_of(config));
-    let direction = stage(desired(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
     match (desired_image != runs, upgraded) {
         (true, true) if !target.image_given && was_default => {
             "the operator was upgraded, which changed the default image"
         }
         (true, _) => "its image changed",
         (false, true) if differs(RESTARTED) => "kubectl rollout restart was run",
-        (false, true) => match direction {
-            Ordering::Greater => "inter-node traffic is switching to mutual TLS",
-            Ordering::Less => "inter-node traffic is switching back to plaintext",
-            Ordering::Equal if has_other_variables(set, pod) => {
-                "its variables differ from its StatefulSet"
-            }
-            Ordering::Equal => "the operator was upgraded",
-        },
+        (false, true) if has_other_variables(set, pod) => {
+            "its variables differ from its StatefulSet"
+        }
+        (false, true) => "the operator was upgraded",
         (false, false) if differs(CONFIG) => "its configuration changed",
         (false, false) => "its pod template changed",
     }

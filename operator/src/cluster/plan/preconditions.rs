@@ -60,7 +60,6 @@ mod tests {
     use super::*;
     use crate::cluster::fixtures::three_node_cluster;
     use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
-    use crate::cluster::spec::TlsStage;
 
     /// Whether a node restarts after these fields of its listener changed.
     fn restarts(old: &str, new: &str, has_stale_certificates: bool) -> bool {
@@ -68,7 +67,6 @@ mod tests {
             let listener = format!("{{name: a, port: 9092, tls: true, {fields}}}");
             let listeners = vec![serde_yaml::from_str(&listener).unwrap()];
             Target {
-                stage: TlsStage::TlsOnly,
                 ..Target::initial(&three_node_cluster().spec.with(|it| it.listeners = listeners))
             }
         });

@@ -6,7 +6,7 @@
 use barnabas_crds::cluster::{DefaultUserQuotas, DefaultUserQuotasStatus};
 
 use super::step::AdminRequest;
-use crate::cluster::spec::{Spec, TlsStage};
+use crate::cluster::spec::Spec;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::kafka::{DefaultQuotaChange, DefaultQuotas, Quotas};
@@ -37,13 +37,11 @@ pub(crate) fn request(target: &Target, live: Option<&KafkaState>) -> Option<Admi
     (!change.is_empty()).then_some(AdminRequest::SetDefaultQuotas { change, exempt })
 }
 
-/// Returns the request that exempts the nodes and the operator from default quotas. Requires
-/// inter-node TLS, since they otherwise share the anonymous principal with clients.
+/// Returns the request that exempts the nodes and the operator from default quotas.
 #[must_use]
-pub(crate) fn exemption(target: &Target, live: Option<&KafkaState>) -> Option<AdminRequest> {
+pub(crate) fn exemption(live: Option<&KafkaState>) -> Option<AdminRequest> {
     let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
-    (target.stage != TlsStage::Plaintext && !inherited.is_empty())
-        .then(|| AdminRequest::ExemptFromQuotas(inherited.clone()))
+    (!inherited.is_empty()).then(|| AdminRequest::ExemptFromQuotas(inherited.clone()))
 }
 
 /// The users of the nodes and of the operator.
@@ -155,18 +153,14 @@ mod tests {
 
     #[test]
     fn exempts_operator_from_unmanaged_default_quotas() {
-        let mut target = with_spec(Value::Null, false);
-        target.stage = TlsStage::TlsOnly;
         let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
-        assert_eq!(exemption(&target, Some(&live)), None);
+        assert_eq!(exemption(Some(&live)), None);
         let user_quotas = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
         let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&user_quotas));
         assert_eq!(keys, ["request_percentage"]);
         live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
         let expected = AdminRequest::ExemptFromQuotas(live.inherited_quotas.clone());
-        assert_eq!(exemption(&target, Some(&live)), Some(expected));
-        target.stage = TlsStage::Plaintext;
-        assert_eq!(exemption(&target, Some(&live)), None);
+        assert_eq!(exemption(Some(&live)), Some(expected));
     }
 
     #[test]

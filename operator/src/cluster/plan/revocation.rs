@@ -81,13 +81,12 @@ mod tests {
     use super::super::pod_change::before_roll;
     use super::*;
     use crate::cluster::fixtures::cluster;
-    use crate::cluster::spec::TlsStage;
 
     #[test]
     fn only_reduced_access_is_revocation() {
         let with = |listeners: &[&str]| {
             let listeners = listeners.iter().map(|it| serde_yaml::from_str(it).unwrap()).collect();
-            Target { stage: TlsStage::TlsOnly, ..cluster(|raw| raw.spec.listeners = listeners) }
+            cluster(|raw| raw.spec.listeners = listeners)
         };
         let revokes =
             |old: &[&str], new: &[&str]| is_due(&with(new), &before_roll(&with(old), &with(new)));

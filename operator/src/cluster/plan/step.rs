@@ -202,10 +202,9 @@ pub(crate) enum AdminRequest {
     /// Applies dynamic configs from the spec.
     Configure(Box<ConfigUpdate>),
     RaiseMetadataVersion(MetadataVersion),
-    RaiseFormatVersion(i16),
     /// Raises `kraft.version` to 1.
     MakeQuorumDynamic,
-    SetExtensionsLevel(i16),
+    DisableExtensions,
     /// Changes the default user quotas.
     SetDefaultQuotas {
         change: DefaultQuotaChange,
@@ -258,10 +257,7 @@ impl AdminRequest {
             Self::Configure(update) => update.title(),
             Self::RaiseMetadataVersion(version) => format!("raised metadata.version to {version}"),
             Self::MakeQuorumDynamic => "raised kraft.version to 1".to_owned(),
-            Self::SetExtensionsLevel(level) => {
-                format!("set barnabas.extensions.version to {level}")
-            }
-            Self::RaiseFormatVersion(level) => format!("raised barnabas.format.version to {level}"),
+            Self::DisableExtensions => "set barnabas.extensions.version to 0".to_owned(),
             Self::SetDefaultQuotas { change, .. } => {
                 let describe_change = |(name, value): (&String, &Option<i64>)| match value {
                     Some(value) => format!("set the default user quota {name}={value}"),

@@ -8,7 +8,6 @@ use serde_json::{Value, from_value, json};
 
 use super::*;
 use crate::cluster::fixtures::{cluster, resource, running, spec, with_bucket, with_restore};
-use crate::cluster::plan::admission::image::{ImageFeature, SKIP, withhold};
 use crate::cluster::resources::{build, labels, pod};
 use crate::cluster::target::Target;
 use crate::fake::{FakeApi, Fault};
@@ -193,78 +192,6 @@ async fn finished_restore_ignores_scaling_and_source() {
     world.resolve().await;
     let pod = world.pod().to_string();
     assert!(pod.contains("barnabas.bucket.url") && !pod.contains("barnabas.restore"), "{pod}");
-}
-
-/// Runs the image check for a new image and config, with its pod exiting as given.
-async fn check_image(
-    exit_code: Option<i32>,
-    edit: fn(&mut KafkaCluster),
-) -> (Spec, Option<Health>) {
-    let mut old = cluster(|_| {});
-    old.runs_links = true;
-    old.admitted = Some(crate::cluster::settings::NodeSettings::of(&old));
-    let World { api, mut raw, mut observed } = World::new(running(&old), edit);
-    raw.spec.image = Some("other".to_owned());
-    raw.spec.config = from_value(json!({"num.partitions": 7})).unwrap();
-    let feature = ImageFeature::Extensions { level: 1 };
-    let (client, requested) = (api.client(), spec(|it| it.clone_from(&raw)));
-    Box::pin(image::resolve(&client, &raw, &requested, &observed, feature)).await.unwrap();
-    let name = "events-image-check";
-    if let Some((mut pod, code)) = api.get("pods", ("kafka", name)).zip(exit_code) {
-        assert_eq!(pod["spec"]["containers"][0]["image"], "other");
-        assert!(pod["metadata"]["labels"][labels::CLUSTER].is_null());
-        let state = json!({"terminated": {"exitCode": code, "message": "unrecognized"}});
-        pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
-        observed.objects.insert(("Pod".to_owned(), name.to_owned()), pod);
-    }
-    let check = image::resolve(&client, &raw, &requested, &observed, feature);
-    let Some(unverified) = Box::pin(check).await.unwrap() else { return (requested, None) };
-    let history = History::read(&requested, &observed);
-    let (spec, health) = withhold(requested, &unverified, &history, &observed);
-    (spec, Some(health))
-}
-
-#[tokio::test]
-async fn nodes_get_image_only_after_check_passes() {
-    for (exit_code, has_image, has_config, is_stalled) in
-        [(None, false, false, false), (Some(2), false, true, true), (Some(0), true, true, false)]
-    {
-        let (spec, held) = Box::pin(check_image(exit_code, |_| {})).await;
-        assert_eq!((spec.image == "other", held.is_none()), (has_image, has_image));
-        assert_eq!(spec.config.get("num.partitions").is_some_and(|it| it == "7"), has_config);
-        assert_eq!(held.is_some_and(|it| it.stalled.is_some()), is_stalled);
-        assert_eq!(spec.runs_links, !has_image, "keeps the check due if brokers are unreachable");
-    }
-}
-
-#[test]
-fn cluster_that_never_started_needs_no_image_check() {
-    for requested in ["Enabled", "Disabled"] {
-        let mut raw = resource();
-        raw.spec.extensions = from_value(json!(requested)).unwrap();
-        for has_formed in [false, true] {
-            raw.status.get_or_insert_default().quorum_formed = has_formed;
-            assert_eq!(image::may_be_raised_unseen(&raw, &Observed::default()), has_formed);
-        }
-    }
-}
-
-#[test]
-fn disabled_status_of_unreachable_cluster_does_not_skip_image_check() {
-    for (requested, is_checked) in [(json!("Disabled"), true), (json!(null), false)] {
-        let mut raw = resource();
-        raw.spec.extensions = from_value(requested).unwrap();
-        raw.status = from_value(json!({"quorumFormed": true, "extensions": "Disabled"})).unwrap();
-        assert_eq!(image::may_be_raised_unseen(&raw, &Observed::default()), is_checked);
-    }
-}
-
-#[tokio::test]
-async fn annotation_skips_image_check() {
-    let skip = |raw: &mut KafkaCluster| {
-        raw.metadata.annotations = Some([(SKIP.to_owned(), "other".to_owned())].into());
-    };
-    assert_eq!(Box::pin(check_image(Some(2), skip)).await.0.image, "other");
 }
 
 #[test]

@@ -16,10 +16,9 @@ use super::*;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::RollAction;
 use crate::cluster::plan::roll::tests::healthy;
-use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
+use crate::cluster::resources::console::tests::{BOTH, with_console};
 use crate::cluster::resources::{NO_RACK, RACK, build, labels};
 use crate::cluster::settings::NodeSettings;
-use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 use crate::connections::Connections;
 use crate::event::Events;
@@ -152,7 +151,7 @@ fn rejecting(kind: &'static str, code: u16, message: &'static str) -> impl Fn(&R
 #[tokio::test]
 async fn reports_admission_denial_with_any_code() {
     let (context, api) = serve(|request| {
-        if !request.is_for_status() {
+        if !request.is_for_status() && request.kind != "secrets" {
             return Err(failure(400, "admission webhook denied the request: no team label"));
         }
         written(request)
@@ -192,10 +191,6 @@ fn with_tls(raw: &mut KafkaCluster) {
     raw.spec.listeners[0].tls = Some(true);
 }
 
-fn with_own_image(raw: &mut KafkaCluster) {
-    raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-}
-
 fn text(text: &str) -> ByteString {
     ByteString(text.into())
 }
@@ -217,12 +212,14 @@ async fn caches_idle_cluster_until_changed() {
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
         let requests = api.take_requests();
         let (reads, writes): (Vec<_>, Vec<_>) = requests.iter().partition(|it| it.is_read());
-        assert!(writes.iter().all(|it| it.is_for_status() || it.kind == "events"), "{writes:?}");
-        reads.len()
+        let is_report = |it: &&Arc<Request>| it.is_for_status() || it.kind == "events";
+        (reads.len(), writes.iter().all(is_report))
     };
-    assert_eq!((reads().await, reads().await), (15, 0));
+    // The first reconciliation issues the certificates.
+    reads().await;
+    assert_eq!(reads().await, (0, true));
     context.cache.invalidate(&key_of(&raw));
-    assert_eq!((reads().await, reads().await), (15, 0));
+    assert_eq!((reads().await, reads().await), ((15, true), (0, true)));
 }
 
 #[tokio::test]
@@ -322,7 +319,7 @@ fn status_and_template(requests: &[Arc<Request>]) -> (String, String) {
 
 #[tokio::test]
 async fn new_cluster_uses_inter_node_tls() {
-    let requests = requests_of(with_cluster_id(with_own_image), BTreeMap::new(), written).await;
+    let requests = requests_of(with_cluster_id(|_| {}), BTreeMap::new(), written).await;
     let (status, template) = status_and_template(&requests);
     assert!(template.contains("CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT"), "{template}");
     assert!(!template.contains("authorizer") && !template.contains("migration"), "{template}");
@@ -340,40 +337,19 @@ async fn foreign_stateful_set_does_not_revert_tls() {
     let name = "statefulsets/events-more";
     let mut theirs = objects(&cluster(more)).remove(name).unwrap();
     theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
-    let mut objects = objects(&Target { stage: TlsStage::TlsOnly, ..three_node_cluster() });
+    let mut objects = objects(&three_node_cluster());
     objects.insert(name.to_owned(), theirs);
     let requests = requests_of(with_cluster_id(more), objects, written).await;
     assert!(patches(&requests, "/statefulsets/").is_empty(), "{requests:?}");
 }
 
 #[tokio::test]
-async fn nodes_stay_on_plaintext_without_certificates() {
-    let mut objects = objects(&cluster(|_| {}));
-    let foreign = json!({"metadata": {"name": "events-tls"}, "data": {}});
-    objects.insert("secrets/events-tls".to_owned(), foreign);
-    let (context, api) = serve_objects(objects, written);
-    reconcile(with_cluster_id(with_own_image), Arc::clone(&context)).await.unwrap();
-    let (status, template) = status_and_template(&api.take_requests());
-    assert!(template.contains(crate::BROKER_IMAGE), "{template}");
-    assert!(!template.contains("SSL"), "{template}");
-    assert!(
-        status.contains("Secret events-tls exists and is not managed by the operator"),
-        "{status}"
-    );
-    assert!(
-        context.admins.connections().trust(&key_of(&resource())).is_some(),
-        "topics still reconcile"
-    );
-}
-
-#[tokio::test]
-async fn rejected_secret_does_not_block_plaintext_cluster() {
+async fn rejected_secret_does_not_block_running_cluster() {
     let quota = rejecting("secrets", 403, "exceeded quota: secrets");
-    let requests =
-        requests_of(with_cluster_id(with_own_image), objects(&cluster(|_| {})), quota).await;
+    let edited = with_cluster_id(|raw| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned()));
+    let requests = requests_of(edited, objects(&cluster(|_| {})), quota).await;
     let (status, template) = status_and_template(&requests);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
-    assert!(!template.contains("SSL"), "{template}");
     assert!(status.contains("exceeded quota: secrets"), "{status}");
 }
 
@@ -395,7 +371,7 @@ async fn terminating_namespace_is_not_a_certificate_error() {
 
 #[tokio::test]
 async fn corrupt_ca_secret_does_not_block_running_nodes() {
-    let desired = Target { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
+    let desired = cluster(with_tls);
     let mut objects = objects(&desired);
     let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
     let corrupt = json!({
@@ -513,31 +489,6 @@ async fn missing_secret_withholds_only_what_needs_it() {
 }
 
 #[tokio::test]
-async fn pinned_image_gets_console_only_after_check_passes() {
-    let raw = with_sign_in(|raw| {
-        raw.spec.console = serde_yaml::from_str(PASSWORDS).unwrap();
-        raw.spec.image = Some("broker:0.3.0".to_owned());
-    });
-    let first = requests_of(Arc::clone(&raw), BTreeMap::new(), written).await;
-    let created =
-        |kind: &str| first.iter().map(|it| &it.body).find(|it| it["kind"] == kind).cloned();
-    assert!(created("StatefulSet").is_none());
-    for code in [0, 2] {
-        let mut pod = created("Pod").unwrap();
-        let state = json!({"terminated": {"exitCode": code, "message": "unrecognized"}});
-        pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
-        let objects = BTreeMap::from([
-            ("pods/events-image-check".to_owned(), pod),
-            ("serviceaccounts/events-broker".to_owned(), created("ServiceAccount").unwrap()),
-        ]);
-        let requests = requests_of(Arc::clone(&raw), objects, written).await;
-        let (status, template) = status_and_template(&requests);
-        assert_eq!(template.contains("console.listener"), code == 0, "{template}");
-        assert_eq!(status.contains("or remove spec.console"), code != 0, "{status}");
-    }
-}
-
-#[tokio::test]
 async fn status_reports_custom_certificate_expiry() {
     let (own, objects) = custom_certificate(Timestamp::now().as_second());
     let requests = requests_of(with_certificate(), objects, written).await;
@@ -581,7 +532,7 @@ fn cas_to_replace(desired: &Target) -> (String, Value) {
 
 #[tokio::test]
 async fn reports_ca_rollover_deadline() {
-    let desired = Target { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
+    let desired = cluster(with_tls);
     let mut objects = objects(&desired);
     objects.extend([cas_to_replace(&desired)]);
     let (context, api) = serve_objects(objects, written);

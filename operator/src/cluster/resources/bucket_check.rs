@@ -68,7 +68,7 @@ pub(crate) fn build(target: &Target, inputs: &EgressInputs, versions: &str) -> V
 }
 
 /// The labels and annotations of a pool's pods, without the cluster label.
-pub(super) fn pod_metadata(target: &Target, pool: &Pool) -> PodMetadata {
+fn pod_metadata(target: &Target, pool: &Pool) -> PodMetadata {
     let mut template = pool.template.metadata.clone().unwrap_or_default();
     template.labels.extend(labels::all(target, None));
     template.labels.remove(labels::CLUSTER);
@@ -89,7 +89,7 @@ fn pod_spec(target: &Target, pool: &Pool, settings: &BucketSettings) -> PodSpec 
 }
 
 /// A pod that runs one command of the broker's image until it succeeds.
-pub(super) fn command_pod(
+fn command_pod(
     target: &Target,
     pool: &Pool,
     arguments: &[String],

@@ -21,7 +21,7 @@ use kube::core::{Selector, SelectorExt};
 
 use super::network_policy::{namespace, own_pods};
 use super::{CONTROLLER_PORT, REPLICATION_PORT, pod, properties};
-use crate::cluster::spec::{Spec, TlsStage};
+use crate::cluster::spec::Spec;
 use crate::cluster::target::Target;
 
 /// Suffixes of the broker configs whose values are URLs that brokers connect to.
@@ -133,8 +133,7 @@ pub(super) fn external_rules(
 
 /// Returns the host and port of each URL in the brokers' configuration.
 fn endpoints(spec: &Spec) -> BTreeSet<(String, i32)> {
-    // Only the last stage is certain to configure every listener.
-    let target = Target { stage: TlsStage::TlsOnly, ..Target::initial(spec) };
+    let target = Target::initial(spec);
     let configs = target.pools.iter().flat_map(|pool| properties::properties(&target, pool));
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))

@@ -3,7 +3,6 @@
 
 use super::pod::{SETTINGS_FINGERPRINT, template};
 use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, three_node_cluster};
-use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 
 /// Sets every field that is hashed.
@@ -41,6 +40,12 @@ nodePools:
     terminationGracePeriodSeconds: 60
 ";
 
+/// As release 0.5.0 ran a cluster by default.
+fn without_links(mut target: Target) -> Target {
+    target.runs_links = false;
+    target
+}
+
 fn fingerprint(target: &Target) -> String {
     template(target, &target.pools[0]).metadata.unwrap().annotations.unwrap()[SETTINGS_FINGERPRINT]
         .clone()
@@ -49,18 +54,12 @@ fn fingerprint(target: &Target) -> String {
 #[test]
 fn fingerprints_of_plain_clusters_are_stable() {
     let actual = [cluster(|_| {}), three_node_cluster(), dedicated_controller_cluster()]
-        .map(|target| fingerprint(&target));
+        .map(|target| fingerprint(&without_links(target)));
     assert_eq!(actual, ["76c613a9ef74ed1e", "9a4225644fe33a4e", "9a4225644fe33a4e"]);
 }
 
 #[test]
 fn fingerprints_of_secured_clusters_are_stable() {
     let secured = cluster(|raw| raw.spec = serde_yaml::from_str(SECURED).unwrap());
-    let stages =
-        [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly];
-    let actual = stages.map(|stage| fingerprint(&Target { stage, ..secured.clone() }));
-    assert_eq!(
-        actual,
-        ["baaa72647222b08b", "4e7f642f3d901a26", "51a4d13f9c345e4a", "9f0e1db75440066f"]
-    );
+    assert_eq!(fingerprint(&without_links(secured)), "9f0e1db75440066f");
 }

@@ -20,7 +20,7 @@ use super::{
     ADVERTISED, DATA_MOUNT, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint,
     properties, security, service_account,
 };
-use crate::cluster::spec::{Pool, TlsStage, image};
+use crate::cluster::spec::{Pool, image};
 use crate::cluster::target::Target;
 use crate::k8s::pod_template;
 use crate::k8s::pods::MainContainer;
@@ -58,7 +58,7 @@ const CONFIG_FILE: &str = "server.properties";
 const TLS_VOLUME: &str = "tls";
 const LINKS_VOLUME: &str = "links";
 const LINKS_MOUNT: &str = "/etc/barnabas-links";
-/// Sets the configs of cluster links. An earlier image, as after a rollback, would reject them.
+/// Sets the configs of cluster links.
 const LINKS_VARIABLE: &str = "BARNABAS_RESTRICTED_LINKS_DIR";
 /// Only the group of the broker may read keys.
 const TLS_MODE: i32 = 0o440;
@@ -168,9 +168,7 @@ fn volumes(target: &Target, pool: &Pool) -> Vec<Volume> {
         }),
         ..Volume::default()
     };
-    if target.stage != TlsStage::Plaintext {
-        volumes.push(secret(TLS_VOLUME, target.tls_secret(), None));
-    }
+    volumes.push(secret(TLS_VOLUME, target.tls_secret(), None));
     if target.runs_links && pool.broker {
         volumes.push(secret(LINKS_VOLUME, links_secret(&target.name), Some(true)));
     }
@@ -215,8 +213,7 @@ fn container(target: &Target, pool: &Pool) -> Container {
     mounts.extend(has_dynamic_rack(pool).then(|| mount(RACK_VOLUME, RACK_MOUNT, true)));
     let is_dynamic = listeners::has_dynamic_addresses(target, pool);
     mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
-    let has_tls = target.stage != TlsStage::Plaintext;
-    mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
+    mounts.push(mount(TLS_VOLUME, security::MOUNT, true));
     let has_links = target.runs_links && pool.broker;
     mounts.extend(has_links.then(|| mount(LINKS_VOLUME, LINKS_MOUNT, true)));
     let has_token = service_account::is_mounted(target, pool);
@@ -307,7 +304,6 @@ fn environment(target: &Target, pool: &Pool) -> Vec<EnvVar> {
         .extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS, None)));
     let static_voters = || from_map(STATIC_VOTERS, config_map::STATIC_VOTERS, None);
     variables.extend(target.layout.may_have_static_quorum().then(static_voters));
-    // Not an argument, which earlier images would reject.
     variables.extend(target.initial_metadata_version.clone().map(|version| EnvVar {
         name: "BARNABAS_RELEASE_VERSION".to_owned(),
         value: Some(version),

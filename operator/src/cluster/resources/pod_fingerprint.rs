@@ -10,7 +10,7 @@ use barnabas_crds::cluster::{
 use serde_json::{Value, json};
 
 use super::http_apis;
-use crate::cluster::spec::{Pool, TlsStage};
+use crate::cluster::spec::Pool;
 use crate::cluster::target::{Target, defaults};
 use crate::fingerprint;
 
@@ -30,15 +30,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
         object([("requests", non_empty(json!(requests))), ("limits", non_empty(json!(limits)))]);
     let pool_settings = (resources, &pool.rack, template(&pool.template));
     let mut text = json!([cluster_settings, pool_settings]).to_string();
-    // Without a TLS listener, the stage does not follow from the user's settings.
-    if target.needs_tls() {
-        text.push_str(match target.stage {
-            TlsStage::Plaintext => "",
-            TlsStage::AcceptsTls => "Understood",
-            TlsStage::PrefersTls => "Used",
-            TlsStage::TlsOnly => "Closed",
-        });
-    }
+    text.extend(target.needs_tls().then_some("Closed"));
     for (api, _) in http_apis::of_pool(target, pool) {
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
         text.extend(api.console.as_ref().map(|console| json!(console).to_string()));

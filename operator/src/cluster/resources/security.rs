@@ -1,4 +1,4 @@
-//! The configs of TLS, authentication and access control. A cluster without TLS has none of them.
+//! The configs of TLS, authentication and access control.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use barnabas_crds::cluster::{
 };
 
 use super::service_account;
-use crate::cluster::spec::{Pool, TlsStage, tls_configs};
+use crate::cluster::spec::{Pool, tls_configs};
 use crate::cluster::target::Target;
 
 /// Mount path of the node Secret.
@@ -34,23 +34,12 @@ const BEARER_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthB
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const MIGRATION: &str = "barnabas.migration.protocol.map";
 
-impl TlsStage {
-    /// The protocol of outgoing inter-node connections.
-    fn protocol(self) -> &'static str {
-        match self {
-            Self::Plaintext | Self::AcceptsTls => "PLAINTEXT",
-            Self::PrefersTls | Self::TlsOnly => "SSL",
-        }
-    }
-
-    /// The additional protocol accepted during migration.
-    fn second_protocol(self) -> Option<&'static str> {
-        match self {
-            Self::Plaintext | Self::TlsOnly => None,
-            Self::AcceptsTls => Some("SSL"),
-            Self::PrefersTls => Some("PLAINTEXT"),
-        }
-    }
+/// What a node accepts from other nodes. Only earlier releases configured the first two.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TlsStage {
+    Plaintext,
+    Both,
+    TlsOnly,
 }
 
 /// The stage of a node with this configuration.
@@ -64,18 +53,14 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
     let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == internal));
     match (uses_tls, value(MIGRATION).is_some()) {
         (false, false) => TlsStage::Plaintext,
-        (false, true) => TlsStage::AcceptsTls,
-        (true, true) => TlsStage::PrefersTls,
+        (_, true) => TlsStage::Both,
         (true, false) => TlsStage::TlsOnly,
     }
 }
 
 /// The protocol of each listener: `listener.security.protocol.map`.
 pub(super) fn protocols(target: &Target) -> String {
-    let internal = target
-        .layout
-        .internal_listeners()
-        .map(|name| format!("{name}:{}", target.stage.protocol()));
+    let internal = target.layout.internal_listeners().map(|name| format!("{name}:SSL"));
     let clients = target.listeners.iter().map(|listener| {
         format!("{}:{}", target.layout.listener_name(listener), protocol(listener))
     });
@@ -95,9 +80,6 @@ fn protocol(listener: &Listener) -> &'static str {
 /// The other security properties of a pool's nodes.
 pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
-    if target.stage == TlsStage::Plaintext {
-        return properties;
-    }
     let mut set = |name: String, value: String| properties.insert(name, value);
     set("ssl.keystore.location".to_owned(), format!("{MOUNT}/{NODE}"));
     set("ssl.truststore.location".to_owned(), format!("{MOUNT}/{NODES_CA}"));
@@ -110,12 +92,8 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
     set("inter.broker.listener.name".to_owned(), replication.to_owned());
     let internal = [(controller, pool.controller), (replication, pool.broker)];
     let internal = internal.into_iter().filter_map(|(name, has)| has.then_some(name));
-    for name in internal.clone() {
+    for name in internal {
         set(listener_config(name, "ssl.client.auth"), "required".to_owned());
-    }
-    if let Some(second) = target.stage.second_protocol() {
-        let map: Vec<String> = internal.map(|name| format!("{name}:{second}")).collect();
-        set(MIGRATION.to_owned(), map.join(","));
     }
     for listener in target.listeners.iter().filter(|_| pool.broker) {
         let name = target.layout.listener_name(listener);
@@ -251,13 +229,12 @@ pub(super) fn issuer_file(listener: &str) -> String {
 }
 
 /// Returns `super.users`: the nodes, the operator and those of `authorization`. Without that field,
-/// includes `User:ANONYMOUS` while a listener has no authentication or the TLS migration is
-/// incomplete.
+/// includes `User:ANONYMOUS` while a listener has no authentication.
 fn super_users(target: &Target) -> String {
     let mut users = target.layout.super_users(&target.name);
     if let Some(authorization) = &target.authorization {
         users.extend(authorization.super_users.iter().cloned());
-    } else if target.stage != TlsStage::TlsOnly || target.open_listeners().next().is_some() {
+    } else if target.open_listeners().next().is_some() {
         users.push("ANONYMOUS".to_owned());
     }
     users.iter().map(|name| format!("User:{name}")).collect::<Vec<_>>().join(";")
@@ -288,8 +265,8 @@ mod tests {
         .unwrap()
     }
 
-    fn secured(stage: TlsStage, is_open: bool) -> Target {
-        let mut target = cluster(|raw| {
+    fn secured(is_open: bool) -> Target {
+        cluster(|raw| {
             if !is_open {
                 raw.spec.listeners.clear();
             }
@@ -297,21 +274,14 @@ mod tests {
                 listener("by-password", 9093, Some(ListenerAuthenticationType::ScramSha512)),
                 listener("by-key", 9094, Some(ListenerAuthenticationType::Tls)),
             ]);
-        });
-        target.stage = stage;
-        target
+        })
     }
 
     #[test]
-    fn infers_migration_stage_from_node_config() {
-        for stage in
-            [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly]
-        {
-            for target in [secured(stage, true), Target { stage, ..dedicated_controller_cluster() }]
-            {
-                for pool in &target.pools {
-                    assert_eq!(stage_of(&text(&target, pool)), stage);
-                }
+    fn nodes_accept_only_tls_from_each_other() {
+        for target in [secured(true), dedicated_controller_cluster()] {
+            for pool in &target.pools {
+                assert_eq!(stage_of(&text(&target, pool)), TlsStage::TlsOnly);
             }
         }
     }
@@ -324,7 +294,7 @@ mod tests {
 
     #[test]
     fn all_listeners_require_authentication() {
-        let target = secured(TlsStage::TlsOnly, false);
+        let target = secured(false);
         let text = text(&target, &target.pools[0]);
         for line in [
             "listener.security.protocol.map=CONTROLLER:SSL,REPLICATION:SSL,BY_PASSWORD:SASL_SSL,\
@@ -344,7 +314,7 @@ mod tests {
     #[test]
     fn restore_enables_authorizer_and_keeps_open_listeners_open() {
         let config = |edit: fn(&mut barnabas_crds::KafkaCluster)| {
-            let target = Target { stage: TlsStage::TlsOnly, ..cluster(edit) };
+            let target = cluster(edit);
             text(&target, &target.pools[0])
         };
         assert!(!config(with_bucket).contains("authorizer.class.name"));
@@ -355,7 +325,7 @@ mod tests {
 
     #[test]
     fn listener_serves_custom_certificate() {
-        let mut target = secured(TlsStage::TlsOnly, false);
+        let mut target = secured(false);
         target.listeners[0].certificate = Some("example".to_owned());
         let text = text(&target, &target.pools[0]);
         for line in [
@@ -371,7 +341,7 @@ mod tests {
 
     #[test]
     fn tls_versions_apply_to_clients_and_not_between_nodes() {
-        let mut target = secured(TlsStage::TlsOnly, true);
+        let mut target = secured(true);
         target.config.insert("ssl.enabled.protocols".to_owned(), "TLSv1.3".to_owned());
         let text = text(&target, &target.pools[0]);
         let lines: Vec<&str> = text.lines().filter(|line| line.contains("TLSv1.3")).collect();
@@ -384,7 +354,7 @@ mod tests {
 
     #[test]
     fn listener_trusts_custom_client_ca() {
-        let mut target = secured(TlsStage::TlsOnly, false);
+        let mut target = secured(false);
         let authentication = target.listeners[1].authentication.as_mut().unwrap();
         authentication.authority = Some("partners".to_owned());
         let text = text(&target, &target.pools[0]);
@@ -396,11 +366,10 @@ mod tests {
 
     #[test]
     fn tokens_of_service_accounts_are_for_this_cluster_only() {
-        let mut target = cluster(|raw| {
+        let target = cluster(|raw| {
             let type_ = ListenerAuthenticationType::ServiceAccount;
             raw.spec.listeners = vec![listener("by-token", 9093, Some(type_))];
         });
-        target.stage = TlsStage::TlsOnly;
         let text = text(&target, &target.pools[0]);
         for line in [
             "listener.name.by_token.sasl.enabled.mechanisms=OAUTHBEARER",
@@ -418,18 +387,14 @@ mod tests {
     fn anonymous_is_super_user_while_a_listener_is_unauthenticated() {
         let anonymous_is_super_user =
             |target: &Target| text(target, &target.pools[0]).contains(";User:ANONYMOUS\n");
-        assert!(anonymous_is_super_user(&secured(TlsStage::TlsOnly, true)));
-        assert!(
-            anonymous_is_super_user(&secured(TlsStage::PrefersTls, false)),
-            "nodes may still be anonymous"
-        );
-        assert!(!anonymous_is_super_user(&secured(TlsStage::TlsOnly, false)));
+        assert!(anonymous_is_super_user(&secured(true)));
+        assert!(!anonymous_is_super_user(&secured(false)));
     }
 
     #[test]
     fn omits_client_listener_configs_on_controllers() {
-        let mut target = Target { stage: TlsStage::TlsOnly, ..dedicated_controller_cluster() };
-        target.listeners = secured(TlsStage::TlsOnly, false).spec.settings.listeners;
+        let mut target = dedicated_controller_cluster();
+        target.listeners = secured(false).spec.settings.listeners;
         let text = text(&target, &target.pools[0]);
         assert!(
             !text.contains("listener.name.by_") && !text.contains("name.replication"),

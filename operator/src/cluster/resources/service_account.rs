@@ -27,9 +27,6 @@ const TOKEN_SECONDS: i64 = 3600;
 pub(super) fn build(target: &Target) -> ServiceAccount {
     let mut metadata = super::metadata(target, &name(target), None);
     metadata.annotations = Some(target.account_annotations.clone()).filter(|it| !it.is_empty());
-    if target.is_unsafe_for_0_4() {
-        super::fence(&mut metadata);
-    }
     ServiceAccount {
         metadata,
         automount_service_account_token: Some(false),

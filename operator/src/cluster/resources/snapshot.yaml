@@ -201,7 +201,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    kafka.barnabas.dev/applied: b847747b560e088a
+    kafka.barnabas.dev/applied: ef787ff44ff9855b
     kafka.barnabas.dev/default-images: barnabas/broker:test
     kafka.barnabas.dev/nominal-brokers: '1'
     kafka.barnabas.dev/pool-spec: '{"firstNodeId":0,"name":"brokers","replicas":0,"resources":{"requests":{"cpu":"100m","memory":"128Mi"}},"roles":["controller","broker"],"storage":{"deleteClaim":false,"size":"1Gi"},"template":{}}'
@@ -238,16 +238,20 @@ spec:
   template:
     metadata:
       annotations:
-        kafka.barnabas.dev/asked: 76c613a9ef74ed1e
+        kafka.barnabas.dev/asked: bb7923ebbc43da3f
         kafka.barnabas.dev/server.properties: |
           controller.listener.names=CONTROLLER
           controller.quorum.auto.join.enable=true
           inter.broker.listener.name=REPLICATION
-          listener.security.protocol.map=CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT,CLIENTS:PLAINTEXT
+          listener.name.controller.ssl.client.auth=required
+          listener.name.replication.ssl.client.auth=required
+          listener.security.protocol.map=CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT
           listeners=CONTROLLER://:9090,REPLICATION://:9091,CLIENTS://:9092
           log.dirs=/var/lib/barnabas/data
           offsets.topic.replication.factor=1
           process.roles=broker,controller
+          ssl.keystore.location=/etc/barnabas-tls/node.pem
+          ssl.truststore.location=/etc/barnabas-tls/nodes-ca.crt
       labels:
         app.kubernetes.io/component: broker
         app.kubernetes.io/managed-by: barnabas-operator
@@ -307,6 +311,8 @@ spec:
             configMapKeyRef:
               key: initial-controllers
               name: events-brokers
+        - name: BARNABAS_RESTRICTED_LINKS_DIR
+          value: /etc/barnabas-links
         image: barnabas/broker:test
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -364,6 +370,12 @@ spec:
         - mountPath: /etc/barnabas-place
           name: place
           readOnly: true
+        - mountPath: /etc/barnabas-tls
+          name: tls
+          readOnly: true
+        - mountPath: /etc/barnabas-links
+          name: links
+          readOnly: true
       enableServiceLinks: false
       nodeSelector:
         kubernetes.io/arch: amd64
@@ -411,6 +423,15 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
             path: label
         name: place
+      - name: tls
+        secret:
+          defaultMode: 288
+          secretName: events-tls
+      - name: links
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: events-links
   updateStrategy:
     type: OnDelete
   volumeClaimTemplates:

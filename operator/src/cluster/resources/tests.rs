@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 use super::super::fixtures::{cluster, dedicated_controller_cluster, three_node_cluster};
 use super::pod::waits_for_rack;
 use super::{RACK, build, names, properties};
-use crate::cluster::settings::NodeSettings;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::Rendered;
 
@@ -26,28 +25,6 @@ fn sample_matches_snapshot() {
         fs::write(path, &text).unwrap();
     }
     assert_eq!(text, fs::read_to_string(path).unwrap(), "see UPDATE_SNAPSHOTS above");
-}
-
-#[test]
-fn configures_links_from_request_until_level_is_lowered() {
-    let plain = cluster(|_| {});
-    for (requested, current, expected) in [
-        (None, "Disabled", false),
-        (Some("Enabled"), "Disabled", true),
-        (None, "Enabled", false),
-        (Some("Disabled"), "Enabled", true),
-        (Some("Disabled"), "Disabled", false),
-    ] {
-        let changed = cluster(|raw| {
-            raw.spec.extensions = serde_json::from_value(json!(requested)).unwrap();
-            raw.status = serde_json::from_value(json!({"extensions": current})).unwrap();
-        });
-        let [old, new] = [&plain, &changed].map(|it| json!(super::pod::template(it, &it.pools[0])));
-        assert_eq!([old != new, old["metadata"] != new["metadata"]], [expected; 2]);
-        assert_eq!(new.to_string().contains("events-links"), expected);
-        assert!(!new.to_string().contains("barnabas.link."), "0.3.0 would not start");
-        assert!(!NodeSettings::of(&plain).restore(&changed).runs_links, "maintenance holds it");
-    }
 }
 
 #[test]
@@ -145,7 +122,6 @@ fn roles_determine_listeners() {
     let text = properties::text(&target, control);
     assert!(text.contains("\nlisteners=CONTROLLER://:9090\n"), "{text}");
     assert!(text.contains("\nprocess.roles=controller\n"), "{text}");
-    assert!(!text.contains("inter.broker.listener.name"), "{text}");
     let text = properties::text(&target, brokers);
     assert!(text.contains("\nlisteners=REPLICATION://:9091,CLIENTS://:9092\n"), "{text}");
     assert!(text.contains("\nprocess.roles=broker\n"), "{text}");

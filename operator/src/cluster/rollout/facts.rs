@@ -13,10 +13,10 @@ use crate::cluster::plan::dns::cached_by_clients;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::objects::current_revision;
 use crate::cluster::plan::roll::{self, Node, RollAction};
-use crate::cluster::plan::{dynamic_config, restarts, revocation, tls_migration};
+use crate::cluster::plan::{dynamic_config, restarts, revocation};
 use crate::cluster::resources::pod::{self, BROKER_CONTAINER, SETTINGS_FINGERPRINT};
 use crate::cluster::spec::rollout::RolloutGate;
-use crate::cluster::spec::{Pool, TlsStage, image};
+use crate::cluster::spec::{Pool, image};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
@@ -42,10 +42,7 @@ pub(super) struct Facts {
     pub has_stale_dns: bool,
     /// Whether pending restarts revoke access, and therefore must not wait.
     pub is_urgent: bool,
-    /// Whether the nodes need an image with TLS support.
-    pub needs_tls: bool,
     pub metadata_version: Option<i16>,
-    pub format_version: Option<i16>,
     /// The node that an unrestricted rolling update would restart now.
     pub next_restart: Option<i32>,
     /// The reason and message if Kafka rejected the dynamic configs, or Kubernetes a pod template.
@@ -144,9 +141,7 @@ pub(super) fn gather(request: &Request, desired: &DesiredState, state: &ClusterS
         is_observed: live.is_some(),
         has_stale_dns: !observed.unresolved.is_empty(),
         is_urgent: revocation::is_due(target, observed),
-        needs_tls: target.needs_tls() || target.stage > TlsStage::AcceptsTls,
         metadata_version: live.and_then(|live| live.metadata_levels.as_ref()).map(|it| it.current),
-        format_version: live.and_then(|live| live.format_levels.as_ref()).map(|it| it.current),
         next_restart,
         rejection: dynamic_config::rejection(target, state)
             .map(|it| (Reason::ConfigRejected, it))
@@ -266,10 +261,9 @@ fn deployed(
         let selected = pod.node_selector.as_ref().and_then(|it| it.get(image::ARCHITECTURE));
         selected == Some(&target.architecture)
     });
-    let has_certificates = tls_migration::have_certificates(&state.observed);
     Some(GoodRevision {
         has_console: target.console().is_some(),
-        supports_tls: has_certificates || state.live.as_ref().is_some_and(|live| !live.lacks_tls),
+        supports_tls: true,
         revision,
         own_architecture: templates.into_keys().collect(),
     })

@@ -146,7 +146,6 @@ fn count(report: &mut RolloutStatus, round: &Round) {
 fn start(previous: Option<Attempt>, facts: &Facts) -> Attempt {
     let previous = previous.filter(|it| !it.nodes.is_empty());
     let metadata_version = previous.as_ref().and_then(|it| it.metadata_version);
-    let format_version = previous.as_ref().and_then(|it| it.format_version);
     let mut nodes = previous.map_or_default(|it| it.nodes);
     for progress in nodes.values_mut() {
         progress.reset(progress.stage.min(Stage::Exposed));
@@ -164,15 +163,7 @@ fn start(previous: Option<Attempt>, facts: &Facts) -> Attempt {
         longest_wait_milliseconds: 0,
     };
     let request = Some(facts.request.clone());
-    Attempt {
-        request,
-        report,
-        reason: None,
-        nodes,
-        metadata_version,
-        format_version,
-        probed_at: None,
-    }
+    Attempt { request, report, reason: None, nodes, metadata_version, probed_at: None }
 }
 
 /// Handles a spec that returned to the good revision.
@@ -199,7 +190,6 @@ fn step(attempt: &mut Attempt, good: &mut GoodRevision, facts: &Facts) {
         return;
     }
     attempt.metadata_version = attempt.metadata_version.or(facts.metadata_version);
-    attempt.format_version = attempt.format_version.or(facts.format_version);
     track(attempt, good, facts);
     if let Err(failure) = check(attempt, good, facts) {
         return fail(attempt, good, facts, &failure);
@@ -292,13 +282,6 @@ fn check(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) -> Result<()
     if let Some((reason, message)) = &facts.rejection {
         return Err(Failure::new(*reason, message.clone()));
     }
-    // A sole node with an older image starts, but does not report the level.
-    let formats = attempt.format_version.zip(facts.format_version);
-    let has_updated = attempt.nodes.values().any(|it| it.stage >= Stage::Updated);
-    if has_updated && formats.is_some_and(|(before, now)| now < before) {
-        let message = "the image does not support the cluster's barnabas.format.version";
-        return Err(Failure::new(Reason::FormatVersionUnsupported, message.to_owned()));
-    }
     let is_excused = is_excused(attempt, facts);
     for (id, progress) in attempt.nodes.iter_mut().filter(|it| it.1.stage >= Stage::Updated) {
         let node = &facts.nodes[id];
@@ -388,13 +371,8 @@ fn shorten(message: &str) -> String {
 fn obstacle(attempt: &Attempt, good: &GoodRevision, facts: &Facts) -> Option<&'static str> {
     let changes_image = good.revision.image != facts.request.revision.image;
     let versions = attempt.metadata_version.zip(facts.metadata_version);
-    let formats = attempt.format_version.zip(facts.format_version);
-    if changes_image && facts.needs_tls && !good.supports_tls {
-        Some("the previous image lacks TLS, which the nodes now use")
-    } else if changes_image && versions.is_some_and(|(before, now)| now > before) {
+    if changes_image && versions.is_some_and(|(before, now)| now > before) {
         Some("the previous image may not support the raised metadata.version")
-    } else if changes_image && formats.is_some_and(|(before, now)| now > before) {
-        Some("the previous image may not support the raised barnabas.format.version")
     } else if facts.settings.auto_rollback == Some(false) && !facts.is_urgent {
         Some("autoRollback is false")
     } else {

@@ -5,7 +5,6 @@ use super::*;
 use crate::cluster::fixtures::{cluster, running};
 use crate::cluster::resources::MOVING;
 use crate::cluster::resources::pod::template;
-use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 
 const OPEN: &str = "{name: open, port: 9092}";
@@ -14,14 +13,13 @@ const NEW: &str = "{name: new, port: 9094, tls: true, authentication: {type: scr
 
 /// Three brokers with these listeners, and with `fields` in the spec.
 fn with(listeners: &[&str], fields: &str) -> Target {
-    let target = cluster(|raw| {
+    cluster(|raw| {
         raw.spec.node_pools[0].replicas = 3;
         let edit = format!("{{listeners: [{}], {fields}}}", listeners.join(", "));
         let mut spec = json!(raw.spec);
         json_patch::merge(&mut spec, &serde_yaml::from_str(&edit).unwrap());
         raw.spec = serde_json::from_value(spec).unwrap();
-    });
-    Target { stage: TlsStage::TlsOnly, ..target }
+    })
 }
 
 /// A rolling update from `old` to `new` that has reached this many brokers.

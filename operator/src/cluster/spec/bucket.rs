@@ -13,18 +13,10 @@ pub(crate) struct BucketSettings {
     pub source: Option<RestoreFrom>,
     /// The number of brokers that a restore waits for before it places replicas.
     pub restore_brokers: i32,
-    /// Whether backups are disabled, but nodes get their retention. Brokers of 0.3.0 would
-    /// apply the default. Absent from settings that 0.3.0 recorded, whose pods must not change.
+    /// Whether backups are disabled, but nodes get their retention. Absent from settings that
+    /// 0.3.0 recorded, whose pods must not change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub retains_while_disabled: bool,
-}
-
-/// The requested retention of backups, which the config files may lack.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct BackupRetention {
-    pub configs: BTreeMap<String, String>,
-    /// Whether all nodes are known to accept the configs without a restart.
-    pub is_dynamic: bool,
 }
 
 impl BucketSettings {

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::PodTemplate;
-use barnabas_crds::config::dynamic::tag_version;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Container, PodSpec};
 use kube::ResourceExt;
@@ -19,20 +18,11 @@ pub(crate) const DEFAULTS: &str = "kafka.barnabas.dev/default-images";
 /// Node label with the CPU architecture.
 pub(crate) const ARCHITECTURE: &str = "kubernetes.io/arch";
 
-/// The first release that supports TLS.
-const FIRST_WITH_TLS: [u32; 3] = [0, 2, 0];
-
 /// The image of the broker's container.
 #[must_use]
 pub(crate) fn from_pod_spec(pod: &PodSpec) -> Option<&String> {
     let is_broker = |container: &&Container| container.name == CONTAINER;
     pod.containers.iter().find(is_broker)?.image.as_ref()
-}
-
-/// Whether the image tag starts with a version that supports TLS.
-#[must_use]
-pub(crate) fn tag_supports_tls(image: &str) -> bool {
-    tag_version(image) >= Some(FIRST_WITH_TLS)
 }
 
 /// Returns the default images recorded on a StatefulSet.
@@ -56,20 +46,4 @@ pub(crate) fn node_selector(
         labels.entry(ARCHITECTURE.to_owned()).or_insert_with(|| architecture.to_owned());
     }
     labels
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn detects_tls_support_from_tag() {
-        let current = concat!("registry.example.com:5000/broker:", env!("CARGO_PKG_VERSION"));
-        for known in [current, "broker:0.2.0-rc.1", "broker:1.0.0@sha256:ab"] {
-            assert!(tag_supports_tls(known), "{known}");
-        }
-        for unknown in ["broker:0.1.0", "broker:latest", "broker", "registry:5000/broker", "b:2"] {
-            assert!(!tag_supports_tls(unknown), "{unknown}");
-        }
-    }
 }

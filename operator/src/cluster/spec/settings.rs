@@ -33,7 +33,7 @@ pub(crate) struct SharedSettings {
     pub bucket: Option<Box<BucketSettings>>,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,
-    /// Whether inter-node traffic stays plaintext while no listener has TLS.
+    /// Has no effect. Release 0.5.0 cannot parse the record without it.
     pub plaintext_nodes: bool,
     /// Whether brokers mount the credentials of cluster links.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

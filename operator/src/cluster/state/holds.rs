@@ -26,8 +26,6 @@ pub(crate) enum Held {
     /// The configs of the cluster and its pools.
     Configs,
     ClusterId,
-    /// The image and a new console. During the check, all settings that may need them.
-    Image,
     /// The types and advertised addresses of listeners.
     Addresses,
     /// The settings that need a restart.
@@ -43,7 +41,7 @@ pub(crate) enum Cause {
 }
 
 /// What else a hold stops, from most to least. A running cluster has no hold that stops a
-/// revocation, unless it is suspended or no earlier spec is valid.
+/// revocation, unless it is suspended, its nodes lack TLS or no earlier spec is valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Blocks {
     /// No node may start.

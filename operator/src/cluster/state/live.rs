@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
 
 use crate::kafka::{
-    Broker, DefaultQuotas, FeatureLevels, InheritedQuotas, Partition, Quorum, Reassignments,
+    Broker, DefaultQuotas, FeatureLevels, InheritedQuotas, OwnLevels, Partition, Quorum,
+    Reassignments,
 };
 
 /// The cluster state read through the Kafka protocol.
@@ -30,17 +31,13 @@ pub(crate) struct KafkaState {
     pub inherited_quotas: InheritedQuotas,
     /// The levels of `metadata.version`, if they could be read.
     pub metadata_levels: Option<FeatureLevels>,
-    /// The levels of `barnabas.format.version`, if they could be read.
-    pub format_levels: Option<FeatureLevels>,
-    /// The levels of `barnabas.extensions.version`, up to the requested one.
-    pub extension_levels: Option<FeatureLevels>,
+    /// The levels of Barnabas's own features, if they could be read.
+    pub own_levels: Option<OwnLevels>,
     pub quorum: Quorum,
     /// Whether the voters come from the configs, as in Strimzi.
     pub has_static_quorum: bool,
     /// Removed controllers that are known to have no registration.
     pub unregistered_controllers: BTreeSet<i32>,
-    /// Whether the brokers run a release without TLS support.
-    pub lacks_tls: bool,
     /// Whether all nodes know `barnabas.log.durable.acks`. Queried only if the spec sets it.
     pub accepts_durability_default: bool,
 }

@@ -49,6 +49,8 @@ pub(crate) struct Observed {
     /// Objects that admission mutates on every apply, by kind and name. Reapplying has no effect.
     pub converged: BTreeSet<(String, String)>,
     pub egress: EgressInputs,
+    /// Whether the cluster has a KafkaClusterLink that has not ended.
+    pub has_links: bool,
     /// Restarted pods whose DNS records are stale. Never cached.
     pub unresolved: BTreeSet<String>,
     /// Pod creation errors by pod name.

@@ -19,8 +19,6 @@ pub(super) fn describe(output: &str, claim: &str) -> String {
             "{error}; PVC {claim} holds another cluster's data: to recover that cluster, set \
              spec.clusterId to its ID; if minikube only reused a directory, empty the volume"
         )
-    } else if error.contains("Unknown broker config name: console.") {
-        format!("{error}; the image has no console: use a newer one, or remove spec.console")
     } else {
         error.to_owned()
     }
@@ -29,12 +27,6 @@ pub(super) fn describe(output: &str, claim: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn explains_image_without_console() {
-        let error = "error: server.properties:7: Unknown broker config name: console.listener";
-        assert!(describe(error, "data-0").ends_with("remove spec.console"));
-    }
 
     #[test]
     fn keeps_fatal_error_and_explains_volume_errors() {

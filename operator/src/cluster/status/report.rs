@@ -10,8 +10,7 @@ use crate::cluster::plan::ClusterPlan;
 use crate::cluster::plan::desired::DesiredState;
 use crate::cluster::plan::schedule::Operation;
 use crate::cluster::plan::{
-    addresses, dynamic_config, extensions, healing, metadata_version, quorum, racks, resize,
-    tls_migration, voters,
+    addresses, dynamic_config, extensions, healing, metadata_version, quorum, racks, resize, voters,
 };
 use crate::cluster::state::ClusterState;
 use crate::condition::Health;
@@ -41,9 +40,6 @@ pub(crate) fn report(
     let mut health = add_blocked_changes(health, desired, state);
     health = moves::explain(health, state, plan.started == Some(Operation::Balance));
     for note in healing::status_notes(target, state) {
-        health.message = format!("{}; {note}", health.message);
-    }
-    if let Some(note) = tls_migration::status_note(target, state) {
         health.message = format!("{}; {note}", health.message);
     }
     let status = KafkaClusterStatus {
@@ -99,7 +95,6 @@ fn add_blocked_changes(mut health: Health, desired: &DesiredState, state: &Clust
     }
     health = metadata_version::explain(health, target, state.live.as_ref());
     health = extensions::explain(health, target, state.live.as_ref());
-    health = extensions::explain_restart(health, target, state);
     match resize::size_error(target, observed).or_else(|| addresses::error(target, observed)) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
@@ -109,16 +104,13 @@ fn add_blocked_changes(mut health: Health, desired: &DesiredState, state: &Clust
 #[cfg(test)]
 mod tests {
     use barnabas_crds::KafkaCluster;
-    use barnabas_crds::cluster::{DRAIN, PLAINTEXT_NODES};
+    use barnabas_crds::cluster::DRAIN;
 
     use super::*;
     use crate::cluster::fixtures::{running, spec, three_node_cluster};
     use crate::cluster::plan::admission::Admitted;
     use crate::cluster::plan::moves::simulation;
-    use crate::cluster::plan::plan;
     use crate::cluster::plan::roll::tests::healthy;
-    use crate::cluster::plan::tls_migration::tests::rolled;
-    use crate::cluster::state::live::KafkaState;
     use crate::usage::{BrokerUsage, Usage};
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
@@ -146,35 +138,5 @@ mod tests {
         assert_eq!(stalled(drained), Some(Reason::DrainImpossible));
         let fewer = |raw: &mut KafkaCluster| raw.spec.node_pools[0].replicas = 1;
         assert_eq!(stalled(fewer), Some(Reason::BrokersHoldReplicas));
-    }
-
-    #[test]
-    fn reports_plaintext_inter_node_traffic_and_remedy() {
-        let message_of = |annotation: Option<&str>, live: Option<KafkaState>| {
-            let spec = spec(|raw| {
-                raw.spec.node_pools[0].replicas = 3;
-                let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
-                raw.metadata.annotations = Some(annotation.into_iter().collect());
-            });
-            let state = ClusterState {
-                observed: rolled(&three_node_cluster()),
-                live,
-                ..ClusterState::default()
-            };
-            let desired = Admitted::unchecked(&spec).desired_state(&state).unwrap();
-            report(&desired, &state, &plan(&desired, &state), None).1.message
-        };
-        let old = KafkaState { lacks_tls: true, ..healthy() };
-        for (annotation, live, end) in [
-            (Some(PLAINTEXT_NODES), Some(healthy()), "the annotation kafka."),
-            (None, Some(old), "the nodes run a newer image"),
-            (None, None, "the operator has confirmed"),
-        ] {
-            let message = message_of(annotation, live);
-            let expected = format!("; inter-node traffic is plaintext until {end}");
-            assert!(message.contains(&expected), "{message}");
-        }
-        let message = message_of(None, Some(healthy()));
-        assert!(!message.contains("plaintext"), "they are about to get TLS: {message}");
     }
 }

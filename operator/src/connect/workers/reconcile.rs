@@ -32,7 +32,7 @@ use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
-use crate::tenant::{Warning, expects_enforcement, warn};
+use crate::tenant::{Warning, warn};
 use crate::view::ClusterView;
 
 /// Interval between reconciliations at rest, and while stalled.
@@ -143,7 +143,8 @@ impl<'a> Workers<'a> {
         if grant.tenant.spec.allow_topic_admin {
             // A cluster that is not listed yet must not cost the workers their ACLs.
             tenants.clusters()?;
-            grant.is_enforced = self.cluster(&key).is_some_and(|it| expects_enforcement(&it));
+            grant.is_enforced =
+                self.cluster(&key).is_some_and(|it| it.extensions_blocker().is_none());
         }
         Some(AccessScope::Tenant(grant))
     }

@@ -33,7 +33,7 @@ struct World {
 }
 
 impl World {
-    /// A cluster with extensions and without TLS, and a new link.
+    /// A cluster without TLS, and a new link.
     async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
         kafka.state().tenants = Some(Default::default());
@@ -46,20 +46,21 @@ impl World {
         put_secret(&api, "old", "password", "first");
         let worker = LinkReconciler::new(cluster_key(), Arc::clone(&context));
         let mut world = Self { api, kafka, clusters, context, worker };
-        world.request(Some(Extensions::Enabled));
-        world.start_pod("a", Extensions::Enabled);
+        world.request(None);
+        world.start_pod("a", true);
         world
     }
 
     fn request(&mut self, extensions: Option<Extensions>) {
         let mut cluster = fixtures::resource();
         cluster.spec.extensions = extensions;
-        cluster.status = from_value(json!({"brokers": "1/1", "extensions": "Enabled"})).unwrap();
+        cluster.status = from_value(json!({"brokers": "1/1", "extensionsLevel": 2})).unwrap();
         self.clusters.apply_watcher_event(&Event::Apply(cluster));
     }
 
-    fn start_pod(&self, name: &str, extensions: Extensions) {
-        let cluster = fixtures::cluster(|raw| raw.spec.extensions = Some(extensions));
+    fn start_pod(&self, name: &str, runs_links: bool) {
+        let mut cluster = fixtures::cluster(|_| {});
+        cluster.runs_links = runs_links;
         self.api.put("pods", ("kafka", name), json!(pod::template(&cluster, &cluster.pools[0])));
     }
 
@@ -89,10 +90,10 @@ impl World {
 #[tokio::test]
 async fn creates_link_once_all_brokers_have_restarted() {
     let mut world = World::new().await;
-    world.start_pod("b", Extensions::Disabled);
+    world.start_pod("b", false);
     assert_eq!(world.reconcile().await, "WaitingForCluster");
     assert!(world.kafka.state().links.is_empty());
-    world.start_pod("b", Extensions::Enabled);
+    world.start_pod("b", true);
     assert_eq!(world.reconcile().await, "Mirroring");
     let name = world.kafka.state().links["old"].definition.credentials.clone().unwrap();
     assert!(world.files()[name + ".properties"].is_string());
@@ -106,7 +107,7 @@ async fn fails_over_without_secret_or_restart() {
     let mut world = World::new().await;
     world.reconcile().await;
     world.api.remove("secrets", ID);
-    world.start_pod("a", Extensions::Disabled);
+    world.start_pod("a", false);
     world.edit(&json!({"spec": {"state": "FailedOver"}}));
     world.reconcile().await;
     assert_eq!(world.kafka.state().links["old"].definition.state, DesiredState::FailedOver);
@@ -140,16 +141,12 @@ async fn disabling_extensions_waits_for_cutover() {
 }
 
 #[tokio::test]
-async fn stalls_while_extensions_field_is_removed() {
+async fn first_link_raises_level_unless_extensions_are_disabled() {
     let mut world = World::new().await;
-    assert_eq!(world.reconcile().await, "Mirroring");
-    let files = world.files();
-    world.request(None);
+    world.kafka.state().tenants = None;
+    world.request(Some(Extensions::Disabled));
     assert_eq!(world.reconcile().await, "ExtensionsDisabled");
-    let link = world.api.get(LINKS, ID).unwrap();
-    assert_eq!(link["status"]["conditions"].as_array().unwrap().last().unwrap()["type"], "Stalled");
-    assert!(world.kafka.state().links.contains_key("old"));
-    assert_eq!(world.files(), files);
-    world.request(Some(Extensions::Enabled));
+    assert_eq!(world.kafka.state().tenants, None);
+    world.request(None);
     assert_eq!(world.reconcile().await, "Mirroring");
 }

@@ -30,7 +30,7 @@ const EPOCH_WEEKDAY: i64 = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Catalog {
-    /// Whether the catalog has version 2, which 0.3.0 rejects. Never reset.
+    /// Whether generations are written in version 2. Only an earlier release leaves it unset.
     #[serde(default)]
     pub uses_v2: bool,
     /// The number of writes so far.
@@ -51,7 +51,7 @@ pub struct Catalog {
     /// The known damage when the last generation started or ended.
     #[serde(default)]
     pub read_back: ReadBack,
-    /// The retention in each broker's static configs. Earlier releases drop it with every write.
+    /// The retention in each broker's static configs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retentions: BTreeMap<i32, Retention>,
     /// The complete and partial generations, oldest first.
@@ -160,8 +160,7 @@ pub struct DeletedTopic {
     /// empty, or if the topic has returned. Unset in the entries of 0.3.0, which wrote no markers.
     #[serde(default)]
     pub needs_marker: bool,
-    /// Whether the topic was not deleted, but one of its logs went backwards. Earlier releases
-    /// ignore this, and keep the entry like any other.
+    /// Whether the topic was not deleted, but one of its logs went backwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rewound: bool,
 }
@@ -202,12 +201,18 @@ impl Catalog {
 
     /// Encodes the catalog in its version.
     pub fn encode(&self) -> Vec<u8> {
-        format::encode_as(self.version(), self)
+        format::encode_as(if self.uses_v2 { V2 } else { format::VERSION }, self)
     }
 
-    /// The version of the catalog and of new topic lists.
-    pub fn version(&self) -> u32 {
-        if self.uses_v2 { V2 } else { format::VERSION }
+    /// Abandons a running generation of version 1, which parts of version 2 cannot complete.
+    /// Returns whether there was one.
+    pub fn abandon_v1(&mut self) -> bool {
+        let is_old = self.running.is_some() && !self.uses_v2;
+        if is_old {
+            self.uses_v2 = true;
+            self.stop();
+        }
+        is_old
     }
 
     /// The latest complete generation.
@@ -306,7 +311,7 @@ impl Catalog {
 
     /// Starts the next generation.
     pub fn start(&mut self, now_ms: i64) {
-        self.last_started = self.last_started.saturating_add(1);
+        (self.uses_v2, self.last_started) = (true, self.last_started.saturating_add(1));
         let generation = self.last_started;
         self.running = Some(Running { generation, started_ms: now_ms, phase: Phase::Offsets });
     }

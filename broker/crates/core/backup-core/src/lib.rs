@@ -30,7 +30,7 @@ pub use generation::{Generation, PartitionBackup, TopicBackup};
 pub use key::{BackupKey, KeyError, KeyFileError};
 pub use layer::{Layer, TopicList};
 pub use links::rewind_links;
-pub use object::{ObjectRef, catalog_key, generation_of};
+pub use object::{ObjectRef, V2, catalog_key, generation_of};
 pub use omission::Omission;
 pub use pack::{PACK_BYTES, PACKED_SEGMENT_BYTES, Pack};
 pub use part::{Coverage, Part, PartEntry, Phase, Positions};

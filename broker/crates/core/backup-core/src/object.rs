@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::corrupt;
 
 /// The version of catalogs and topic lists with packs, layers and partial generations.
-pub(crate) const V2: u32 = 2;
+pub const V2: u32 = 2;
 
 /// A reference to an immutable object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

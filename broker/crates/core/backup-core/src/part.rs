@@ -48,7 +48,7 @@ impl Phase {
 
 /// Orders the topics with the positions of source connectors before other ordinary topics.
 ///
-/// Not a [`Phase`], because 0.3.0 rejects an unknown phase but ignores an unknown field.
+/// Not a [`Phase`], because 0.5.0 rejects an unknown phase but ignores an unknown field.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Positions {
     /// A topic has positions if its name contains one of these texts.
@@ -122,7 +122,7 @@ pub struct PartEntry {
 }
 
 impl Part {
-    /// Removes what `previous` has. Only for catalogs of version 2.
+    /// Removes what `previous` has.
     pub fn shrink(&mut self, previous: &Generation) {
         let (mut entries, mut skipped) = (self.take_entries(), 0);
         for (id, old) in previous.logs() {

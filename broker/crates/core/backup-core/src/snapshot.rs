@@ -21,8 +21,7 @@ use crate::key::{BackupKey, KeyError};
 pub const SEALED_FILES_LABEL: &str = "Encrypted files:";
 const CREDENTIALS: &str = "credentials";
 const FILES: &str = "files";
-/// The version of metadata with tenants or links. Release 0.3.0 rejects it, instead of restoring
-/// the tenants' ACLs without their limits, or read-only copies as writable topics.
+/// The version of metadata with tenants or links.
 const EXTENSIONS_VERSION: u32 = 2;
 
 /// File contents by name.

@@ -1,11 +1,11 @@
 //! The first records of a cluster.
 
-use barnabas_metadata::FormatVersion;
 use barnabas_metadata::feature::{FEATURES, METADATA_VERSION, MetadataVersion};
 use barnabas_metadata::record::{
     AbortTransactionRecord, BeginTransactionRecord, ConfigRecord, EndTransactionRecord,
     FeatureLevelRecord, MetadataRecord,
 };
+use barnabas_metadata::{FORMAT_FEATURE, FORMAT_LEVEL, level_record};
 
 use crate::Controller;
 use crate::feature::ELR_VERSION;
@@ -25,7 +25,7 @@ pub fn bootstrap_records(version: MetadataVersion) -> Vec<MetadataRecord> {
         .map(|(name, feature_level)| {
             FeatureLevelRecord { name: name.to_owned(), feature_level }.into()
         })
-        .chain([FormatVersion::initial(version).record()])
+        .chain([level_record(FORMAT_FEATURE, FORMAT_LEVEL)])
         .collect()
 }
 

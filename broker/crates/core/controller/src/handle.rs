@@ -1,6 +1,5 @@
 //! Controller activation and request dispatch.
 
-use barnabas_metadata::FormatVersion;
 use barnabas_metadata::record::MetadataRecord;
 
 use crate::configs::UNCLEAN;
@@ -10,8 +9,8 @@ use crate::{Controller, ControllerResult, Request, Response};
 impl Controller {
     /// Returns the first records of a newly active controller: the bootstrap records if the log has
     /// none, or else the partition changes that the previous controller left unfinished. Also
-    /// stores the format version if the log lacks it, before new registrations hide its origin,
-    /// and the end time of a restore. Call [`Self::set_wall_ms`] first.
+    /// migrates the metadata, before new registrations hide its origin, and stores the end time of
+    /// a restore. Call [`Self::set_wall_ms`] first.
     ///
     /// # Errors
     ///
@@ -22,11 +21,7 @@ impl Controller {
             records = self.repair();
         }
         self.apply(&records)?;
-        if FormatVersion::stored(&self.state).is_none() {
-            let format = [self.state.format_version().record()];
-            self.apply(&format)?;
-            records.extend(format);
-        }
+        records.extend(self.migrate()?);
         let restore_end = self.missing_restore_end();
         if !restore_end.is_empty() {
             self.apply(&restore_end)?;
@@ -58,6 +53,15 @@ impl Controller {
                 outcome.records.extend(removals);
             }
             _ => {}
+        }
+        if matches!(
+            request,
+            Request::BrokerRegistration(_)
+                | Request::ControllerRegistration(_)
+                | Request::UnregisterBroker(_)
+                | Request::Restore(_)
+        ) {
+            outcome.records.extend(self.migrate()?);
         }
         self.schedule.record_write(now_ms, !outcome.records.is_empty());
         if outcome.records.iter().any(allows_unclean) {

@@ -21,6 +21,7 @@ mod failure_detector;
 mod feature;
 mod handle;
 mod link;
+mod migration;
 mod mixed;
 mod outcome;
 mod partition;

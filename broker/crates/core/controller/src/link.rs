@@ -12,7 +12,7 @@ use barnabas_metadata::link::{
     CutoverKind, Link, LinkDefinition, LinkPhase, LinkRequest, LinkResponse, LinkState, LinkStep,
     LinkedTopic, Problem, TopicAccess, producer_id_floor_record, validate_name,
 };
-use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LINKS_V2, MetadataRecord};
+use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
 use barnabas_wire::ErrorCode;
 use rand::Rng;
 
@@ -42,22 +42,6 @@ impl Controller {
             link.is_deleted && !self.has_read_only(link) && self.check_not_restoring().is_ok()
         });
         obsolete.map(|link| Link::removal(&link.name)).collect()
-    }
-
-    /// Release 0.4.0 would promote a copy that may lack tombstones.
-    pub(crate) fn check_copies_verified(&self, level: i16) -> Result<(), String> {
-        let mut topics = self.state.links.topics().filter(|it| it.is_read_only());
-        let unverified = topics.find_map(|topic| {
-            let link = self.state.links.get(&topic.link)?;
-            self.awaits_verification(link, topic).then_some(&link.name)
-        });
-        match unverified {
-            Some(link) if level < EXTENSIONS_LINKS_V2 => Err(format!(
-                "link {link} reports CompactionMissed, which Barnabas 0.4.0 would ignore: first \
-                 approve or delete those copies, and remove the approvals after lowering the level"
-            )),
-            _ => Ok(()),
-        }
     }
 
     fn link_records(&mut self, request: &LinkRequest, response: &mut LinkResponse) -> Records {

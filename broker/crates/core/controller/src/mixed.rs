@@ -65,15 +65,4 @@ impl Controller {
         }
         Ok(())
     }
-
-    /// Stale Kafka registrations count from the new format version on, and must not turn off a
-    /// feature that is in use.
-    pub(crate) fn check_format_upgrade(&self) -> Result<(), String> {
-        if self.state.kafka_conflict(Some(self.layers())).is_none() {
-            return Ok(());
-        }
-        let nodes = self.state.kafka_nodes(&self.config.quorum.voters);
-        let feature = "this level with tiered, validated or restored topics";
-        nodes.check(feature).map_err(|error| error.to_string())
-    }
 }

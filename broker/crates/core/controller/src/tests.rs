@@ -3,6 +3,7 @@
 mod chaos;
 
 use barnabas_metadata::feature::MetadataVersion;
+use barnabas_metadata::group_hashing::ABSOLUTE;
 use barnabas_metadata::image::{BrokerImage, PartitionImage};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::api::alter_partition::{
@@ -273,7 +274,8 @@ fn writes_bootstrap_records_once_in_a_transaction() {
     let mut controller = Controller::new(config, Default::default(), 1, 0, None);
     let records = controller.activate().unwrap();
     assert!(matches!(records.first(), Some(MetadataRecord::BeginTransaction(_))));
-    assert!(matches!(records.last(), Some(MetadataRecord::EndTransaction(_))));
+    assert!(matches!(records[..], [.., MetadataRecord::EndTransaction(_), _]));
+    assert_eq!(controller.state().decided_hashing(), Some(ABSOLUTE));
     assert!(matches!(&records[1], MetadataRecord::FeatureLevel(feature)
         if feature.name == "metadata.version" && feature.feature_level == 33));
     assert!(records.iter().any(|record| matches!(record, MetadataRecord::Config(config)
@@ -283,7 +285,7 @@ fn writes_bootstrap_records_once_in_a_transaction() {
 
 #[test]
 fn bootstrap_uses_transaction_only_if_supported() {
-    for (name, count) in [("3.3-IV3", 2), ("3.6-IV0", 2), ("3.6-IV1", 4)] {
+    for (name, count) in [("3.3-IV3", 3), ("3.6-IV0", 3), ("3.6-IV1", 5)] {
         let bootstrap = bootstrap_records(MetadataVersion::from_name(name).unwrap());
         let config = ControllerConfig { bootstrap, ..ControllerConfig::default() };
         let mut controller = Controller::new(config, Default::default(), 1, 0, None);

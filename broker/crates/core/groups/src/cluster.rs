@@ -33,9 +33,6 @@ pub trait Cluster: Debug + Send + Sync {
     /// A per-group config override that is not a 32-bit integer.
     fn group_config_text(&self, group: &str, name: &str) -> Option<&str>;
 
-    /// Whether records must stay readable by Barnabas 0.3.0 where that differs from Kafka.
-    fn allows_rollback(&self) -> bool;
-
     /// The cluster link that keeps a topic read-only.
     fn link_of(&self, _topic: Uuid) -> Option<&str> {
         None
@@ -77,9 +74,5 @@ impl Cluster for NoCluster {
 
     fn group_config_text(&self, _: &str, _: &str) -> Option<&str> {
         None
-    }
-
-    fn allows_rollback(&self) -> bool {
-        true
     }
 }

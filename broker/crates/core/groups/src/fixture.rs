@@ -314,10 +314,6 @@ impl Cluster for Topics {
         (self.version == LINKED_VERSION && topic == id("t")).then_some(LINK)
     }
 
-    fn allows_rollback(&self) -> bool {
-        false
-    }
-
     fn topics_version(&self) -> i64 {
         self.version
     }

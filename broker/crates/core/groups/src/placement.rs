@@ -2,9 +2,7 @@
 
 /// The scheme that maps the Java hash of a group id to a partition.
 ///
-/// The schemes differ for negative hashes, about half of all groups. Each broker registers the
-/// scheme found in its logs as the level of the feature [`Placement::FEATURE`], or 0 until it has
-/// seen such a group.
+/// The schemes differ for negative hashes, about half of all groups.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Placement {
     /// Uses the absolute value, like Apache Kafka and its tools (`Utils.abs`).
@@ -16,43 +14,10 @@ pub enum Placement {
 }
 
 impl Placement {
-    /// The feature name in broker registrations.
-    pub const FEATURE: &str = "barnabas.group.placement";
-
     /// The partition of a group.
     #[must_use]
     pub fn partition_of(self, group_id: &str, partitions: i32) -> i32 {
         self.partition_for_hash(hash(group_id), partitions)
-    }
-
-    /// Derives the cluster-wide scheme from the level that each broker registered. `None` is a
-    /// broker that predates the feature.
-    #[must_use]
-    pub fn from_broker_levels(levels: impl IntoIterator<Item = Option<i16>>) -> Self {
-        let (mut is_known, mut is_mixed) = (false, false);
-        for level in levels {
-            match level.map(Self::from_level) {
-                Some(Some(Self::Masked)) => return Self::Masked,
-                Some(Some(Self::Absolute)) => is_known = true,
-                Some(None) => {}
-                None => is_mixed = true,
-            }
-        }
-        // During an upgrade, follow the brokers that predate the feature.
-        if is_mixed && !is_known { Self::Masked } else { Self::Absolute }
-    }
-
-    /// The feature level of this scheme.
-    #[must_use]
-    pub const fn level(self) -> i16 {
-        match self {
-            Self::Masked => 1,
-            Self::Absolute => 2,
-        }
-    }
-
-    fn from_level(level: i16) -> Option<Self> {
-        [Self::Masked, Self::Absolute].into_iter().find(|placement| placement.level() == level)
     }
 
     fn partition_for_hash(self, hash: i32, partitions: i32) -> i32 {
@@ -92,16 +57,10 @@ impl PlacementEvidence {
         }
     }
 
-    /// Whether no scheme has been inferred yet.
+    /// The inferred scheme, if any.
     #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.0.is_none()
-    }
-
-    /// The level to register.
-    #[must_use]
-    pub fn level(&self) -> i16 {
-        self.0.map_or(0, |(_, placement)| placement.level())
+    pub fn placement(&self) -> Option<Placement> {
+        self.0.map(|(_, placement)| placement)
     }
 }
 
@@ -148,32 +107,11 @@ mod tests {
         };
         evidence.observe(&key("console-consumer-1"), 9, 24, 50);
         evidence.observe(b"no key", 9, 24, 50);
-        assert!(evidence.is_empty() && evidence.level() == 0);
+        assert_eq!(evidence.placement(), None);
         note(&mut evidence, Placement::Masked, 5);
         note(&mut evidence, Placement::Absolute, 4);
-        assert_eq!(Placement::from_level(evidence.level()), Some(Placement::Masked));
+        assert_eq!(evidence.placement(), Some(Placement::Masked));
         note(&mut evidence, Placement::Absolute, 6);
-        assert_eq!(Placement::from_level(evidence.level()), Some(Placement::Absolute));
-    }
-
-    #[test]
-    fn derives_placement_from_registered_levels() {
-        let (none, masked, absolute) = (Some(0), Some(1), Some(2));
-        let cases: &[(&[Option<i16>], Placement)] = &[
-            (&[], Placement::Absolute),
-            (&[none, none, none], Placement::Absolute),
-            // An upgrade from an early release, before and after a record reveals the scheme.
-            (&[none, None, None], Placement::Masked),
-            (&[none, masked, None], Placement::Masked),
-            (&[none, masked, none], Placement::Masked),
-            (&[absolute, None, None], Placement::Absolute),
-        ];
-        for (levels, placement) in cases {
-            assert_eq!(
-                Placement::from_broker_levels(levels.iter().copied()),
-                *placement,
-                "{levels:?}"
-            );
-        }
+        assert_eq!(evidence.placement(), Some(Placement::Absolute));
     }
 }

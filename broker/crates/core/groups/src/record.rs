@@ -24,7 +24,7 @@ pub(crate) use streams::{
 };
 pub(crate) use target::TargetEpoch;
 
-pub(crate) use consumer::{consumer, consumer_v0_3};
+pub(crate) use consumer::consumer;
 pub(crate) use share::share;
 pub(crate) use streams::streams;
 

@@ -5,8 +5,9 @@
 pub mod config;
 pub mod durability;
 pub mod feature;
-mod format;
+pub mod group_hashing;
 pub mod image;
+mod levels;
 pub mod link;
 mod link_state;
 pub mod live;
@@ -20,13 +21,12 @@ pub mod tenant;
 mod tenant_topics;
 pub mod usage;
 
-pub use format::{EXTENSIONS_LATEST, FormatVersion, OWN_FEATURES, extensions_record};
 pub use image::Image;
-pub use link_state::EXTENSIONS_LINKS_V2;
+pub use levels::{EXTENSIONS_LEVEL, FORMAT_LEVEL, OWN_FEATURES, is_outdated, level_record};
 pub use live::LiveConfig;
 pub use record::MetadataRecord;
 pub use release::Release;
-pub use reserved::{EXTENSIONS_FEATURE, NodeSoftware};
+pub use reserved::{EXTENSIONS_FEATURE, FORMAT_FEATURE, NodeSoftware};
 
 /// The topic of the metadata log.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";

@@ -17,10 +17,6 @@ use serde::{Deserialize, Serialize};
 use crate::record::MetadataRecord;
 use crate::reserved::{LinkEntry, StoredEntry};
 
-/// The level of `barnabas.extensions.version` for the parts of links that Barnabas 0.4.0 would
-/// misread or drop: seals without a record, the gaps of a first copy, and the expiry of synced
-/// offsets.
-pub const EXTENSIONS_LINKS_V2: i16 = 2;
 /// Keeps the JSON of one record below the maximum length of a config value.
 const CUTOVERS_PER_RECORD: usize = 200;
 
@@ -118,19 +114,11 @@ pub enum TopicAccess {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum SealForm {
-    /// By a control record, which takes an offset.
+    /// By a control record, which takes an offset. New cut-overs add none.
     #[default]
     Record,
     /// Only by the leader epochs of later batches.
     Epoch,
-}
-
-impl SealForm {
-    /// The form of new seals at a level of `barnabas.extensions.version`.
-    #[must_use]
-    pub fn at_level(level: i16) -> Self {
-        if level >= EXTENSIONS_LINKS_V2 { Self::Epoch } else { Self::Record }
-    }
 }
 
 /// A topic that is or was a copy. Removed with the topic.

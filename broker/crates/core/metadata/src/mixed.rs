@@ -4,7 +4,6 @@
 use std::fmt;
 
 use crate::config::{Layers, SchemaValidation, TopicConfig};
-use crate::format::FormatVersion;
 use crate::image::{BrokerImage, ConfigResource, Image, ResourceConfigs, TopicImage, is_internal};
 use crate::reserved::NodeSoftware;
 use crate::restore::{ClusterRestore, TopicRestore};
@@ -105,14 +104,11 @@ impl Image {
         KafkaNodes { brokers: brokers.map(|broker| broker.id).collect(), controllers: Vec::new() }
     }
 
-    /// The Kafka nodes that block the features which cause a [`KafkaConflict`]. Release 0.3.0
-    /// allowed these despite stale registrations, so its clusters count only serving brokers.
+    /// The Kafka nodes that block the features which cause a [`KafkaConflict`]. Format level 0
+    /// allowed these despite stale registrations, and stays until those are removed.
     #[must_use]
     pub fn blocking_kafka_nodes(&self, voters: &[i32]) -> KafkaNodes {
-        match self.format_version() {
-            FormatVersion::V0_3 => self.serving_kafka_nodes(),
-            FormatVersion::V0_4 => self.kafka_nodes(voters),
-        }
+        if self.format_level() == 0 { self.serving_kafka_nodes() } else { self.kafka_nodes(voters) }
     }
 
     /// The first topic that keeps Kafka out. If `layers` do not enable tiered storage, a tiered

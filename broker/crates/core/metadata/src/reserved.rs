@@ -6,10 +6,13 @@
 use crate::feature::{KRAFT_VERSION, METADATA_VERSION};
 use crate::record::{ConfigRecord, MetadataRecord};
 
-/// The feature that gates formats which Barnabas 0.3.0 cannot read.
-pub(crate) const FORMAT_FEATURE: &str = "barnabas.format.version";
-/// The feature that gates what Apache Kafka and earlier releases would not enforce.
+/// The feature whose level selects the formats that release 0.5.0 writes.
+pub const FORMAT_FEATURE: &str = "barnabas.format.version";
+/// The feature that keeps Apache Kafka out of a cluster with tenants or links.
 pub const EXTENSIONS_FEATURE: &str = "barnabas.extensions.version";
+/// The feature whose highest level in a registration is the [hashing](crate::group_hashing) that
+/// the broker has found in its logs, or 0.
+pub const PLACEMENT_FEATURE: &str = "barnabas.group.placement";
 /// The feature whose highest level in a registration is the node's release. Never finalized.
 pub(crate) const RELEASE_FEATURE: &str = "barnabas.release";
 /// The feature whose highest level is 1 if a broker's static `barnabas.log.durable.acks` is true.
@@ -34,8 +37,8 @@ pub const BACKUP_RESOURCE: i8 = 69;
 /// The write-only config resource type by which a coordinator deletes an idle transactional id.
 pub const TRANSACTIONAL_ID_RESOURCE: i8 = 70;
 
-/// Precedes a tenant's option in its definition. Release 0.4.0 cannot replay an unknown key, but
-/// keeps this as a group of an OAuth provider that does not exist.
+/// Precedes a tenant's option in its definition, because release 0.5.0 cannot replay an unknown
+/// key. It has the form of a group of an OAuth provider that does not exist.
 pub(crate) const TENANT_OPTION_PREFIX: &str = "principal=Group:oauth:(option):";
 
 /// Stands for the link of a copy that was restored as a single topic. No link can have this name.
@@ -43,21 +46,20 @@ pub const RESTORED_LINK: &str = "(restored)";
 
 /// `ConfigResource.Type.BROKER`, the type of all resources below.
 const BROKER_RESOURCE: i8 = 4;
-/// Holds the levels of [`FORMAT_FEATURE`] and [`EXTENSIONS_FEATURE`].
+/// Holds the levels of [`FORMAT_FEATURE`], [`EXTENSIONS_FEATURE`] and [`PLACEMENT_FEATURE`].
 pub(crate) const LEVELS_RESOURCE: &str = "-4";
 /// Holds the phase and the source of a cluster restore.
 pub(crate) const RESTORE_RESOURCE: &str = "restore";
 /// Holds the source of each topic restore.
 pub(crate) const TOPIC_RESTORES_RESOURCE: &str = "restore.topics";
-/// Exists if the groups are placed in `__consumer_offsets` as by release 0.1.0. A restore copies it
-/// from its backup's image.
+/// Exists if the groups are placed in `__consumer_offsets` as by release 0.1.0.
 pub const PLACEMENT_RESOURCE: &str = "restore.placement";
 /// Holds the warning of a cluster restore.
 pub(crate) const RESTORE_WARNING_RESOURCE: &str = "restore.warning";
 /// Holds the metadata offsets of recent changes to the durability of topics.
 pub(crate) const DURABILITY_RESOURCE: &str = "-9";
-/// The names of the restore resources from level 1 of [`FORMAT_FEATURE`] on. Kafka's controller
-/// exits on a broker resource whose name is not an integer.
+/// The names under which the restore resources are created. Kafka's controller exits on a broker
+/// resource whose name is not an integer.
 const NUMERIC_NAMES: [(&str, &str); 4] = [
     (RESTORE_RESOURCE, "-5"),
     (TOPIC_RESTORES_RESOURCE, "-6"),
@@ -66,8 +68,7 @@ const NUMERIC_NAMES: [(&str, &str); 4] = [
 ];
 /// The negated id of the first resource that holds a [`StoredEntry`].
 const FIRST_SHARD: u64 = 1_000;
-/// Release 0.3.0 copies all configs of a resource for each record that it replays, so entries are
-/// spread over this many resources.
+/// Entries are spread over this many resources.
 const SHARDS: u64 = 4_096;
 
 /// A kind of entry in the reserved broker resources.

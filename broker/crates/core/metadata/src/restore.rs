@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use barnabas_wire::Uuid;
 
-use crate::format::FormatVersion;
 use crate::image::{ConfigResource, ConfigResourceType, Image, ResourceConfigs};
 use crate::record::MetadataRecord;
 use crate::reserved::{
@@ -115,10 +114,10 @@ pub fn has_legacy_placement(image: &Image) -> bool {
     entries(image, PLACEMENT_RESOURCE).is_some()
 }
 
-/// The record that creates [`PLACEMENT_RESOURCE`].
+/// The record that creates or deletes [`PLACEMENT_RESOURCE`].
 #[must_use]
-pub fn legacy_placement_record() -> MetadataRecord {
-    record(PLACEMENT_RESOURCE, "scheme", Some("masked".to_owned()))
+pub fn legacy_placement_record(exists: bool) -> MetadataRecord {
+    record(PLACEMENT_RESOURCE, "scheme", exists.then(|| "masked".to_owned()))
 }
 
 /// The warning that was stored when the cluster restore pinned its backup.
@@ -133,17 +132,16 @@ pub fn warning_record(message: String) -> MetadataRecord {
     record(RESTORE_WARNING_RESOURCE, "message", Some(message))
 }
 
-/// Renames the resources in this module's `records` so that Apache Kafka can replay them, unless
-/// release 0.3.0 may have to read them. A resource that exists keeps its name.
+/// Renames the resources in this module's `records` so that Apache Kafka can replay them. A
+/// resource that exists keeps its name. So do restores at format level 0, where release 0.5.0 would
+/// write the other name after a rollback, and hide them.
 pub fn use_numeric_names(image: &Image, records: &mut [MetadataRecord]) {
-    if FormatVersion::stored(image).unwrap_or_default() < FormatVersion::V0_4 {
-        return;
-    }
     for record in records {
         if let MetadataRecord::Config(config) = record
             && config.resource_type == ConfigResourceType::Broker.value()
             && let Some(numeric) = numeric_name(&config.resource_name)
             && configs_of(image, &config.resource_name).is_none()
+            && (image.format_level() > 0 || config.resource_name == PLACEMENT_RESOURCE)
         {
             numeric.clone_into(&mut config.resource_name);
         }

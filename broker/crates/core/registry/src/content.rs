@@ -79,7 +79,7 @@ impl Content {
     }
 
     /// The GUID in responses, which producers write into records. A migrated schema keeps
-    /// Confluent's. Any other has one that brokers still resolve after a rollback to 0.3.0.
+    /// Confluent's.
     #[must_use]
     pub fn guid(&self) -> Guid {
         self.stored_guid.unwrap_or_else(|| {

@@ -37,7 +37,7 @@ impl AddressLimits {
         let permit = deferred.permit.get_or_init(|| {
             let address = deferred.address;
             let permit = if deferred.connections.rate_limiter.admits_address(address) {
-                deferred.connections.admission.enter_address(address)
+                deferred.connections.gate.enter_address(address)
             } else {
                 Err(ConnectionRejection::Rate)
             };

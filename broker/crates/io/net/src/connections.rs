@@ -10,7 +10,7 @@ use crate::handshake_budget::HandshakeBudget;
 use crate::sockets::Sockets;
 use crate::tenant_shares::TenantShares;
 use crate::{
-    Admission, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, LogRateLimiter,
+    ConnectionGate, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, LogRateLimiter,
     RequestMemory, ResponseMemory,
 };
 
@@ -25,7 +25,7 @@ pub struct Connections {
     /// Limits that never change.
     pub limits: Limits,
     /// Open connections, and their limits.
-    pub admission: Arc<Admission>,
+    pub gate: Arc<ConnectionGate>,
     /// Connection creation rates and their limits.
     pub rate_limiter: ConnectionRateLimiter,
     /// Memory for the unfinished requests of clients.
@@ -50,7 +50,7 @@ impl Connections {
     /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: Limits, admitted: ConnectionLimits) -> Self {
-        let admission = Arc::new(Admission::new(admitted));
+        let gate = Arc::new(ConnectionGate::new(admitted));
         let memory_limit = machine::memory_bytes();
         let available = memory_limit.filter(|_| limits.scales_queued_bytes);
         let share = available.unwrap_or(0) / REQUEST_MEMORY_DIVISOR;
@@ -66,8 +66,8 @@ impl Connections {
         let queued_bytes = limits.max_queued_bytes.map(|bytes| bytes.max(share));
         Self {
             limits,
-            tenants: TenantShares::new(Arc::clone(&admission), machine::cores()),
-            admission,
+            tenants: TenantShares::new(Arc::clone(&gate), machine::cores()),
+            gate,
             rate_limiter: ConnectionRateLimiter::new(limits.rate_window),
             client_memory: Arc::new(RequestMemory::new(queued_bytes)),
             internal_memory: Arc::new(RequestMemory::new(queued_bytes)),

@@ -97,7 +97,7 @@ pub enum ConnectionRejection {
 /// Inter-node connections are subject only to their listener's own limit. Otherwise a broker that
 /// loses its connection might be unable to reconnect, and would be fenced.
 #[derive(Debug)]
-pub struct Admission {
+pub struct ConnectionGate {
     open: Mutex<OpenConnections>,
 }
 
@@ -117,7 +117,7 @@ struct OpenConnections {
 /// A connection slot, released on drop.
 #[derive(Debug)]
 pub(super) struct ConnectionPermit {
-    admission: Arc<Admission>,
+    gate: Arc<ConnectionGate>,
     listener: Arc<str>,
     /// `None` for an inter-node connection.
     client: Option<IpAddr>,
@@ -126,11 +126,11 @@ pub(super) struct ConnectionPermit {
 /// A slot in the per-address limit only, released on drop.
 #[derive(Debug)]
 pub(super) struct AddressPermit {
-    admission: Arc<Admission>,
+    gate: Arc<ConnectionGate>,
     address: IpAddr,
 }
 
-impl Admission {
+impl ConnectionGate {
     /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: ConnectionLimits) -> Self {
@@ -181,7 +181,7 @@ impl Admission {
             open.add_client(address)?;
         }
         *open.by_listener.entry(Arc::clone(listener)).or_default() += 1;
-        Ok(ConnectionPermit { admission: Arc::clone(self), listener: Arc::clone(listener), client })
+        Ok(ConnectionPermit { gate: Arc::clone(self), listener: Arc::clone(listener), client })
     }
 
     /// Counts a client on the inter-broker listener. As in Apache Kafka, the limits for the whole
@@ -191,7 +191,7 @@ impl Admission {
         address: IpAddr,
     ) -> Result<AddressPermit, ConnectionRejection> {
         self.lock().add_address(address)?;
-        Ok(AddressPermit { admission: Arc::clone(self), address })
+        Ok(AddressPermit { gate: Arc::clone(self), address })
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, OpenConnections> {
@@ -255,7 +255,7 @@ impl OpenConnections {
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut open = self.admission.lock();
+        let mut open = self.gate.lock();
         if let Some(count) = open.by_listener.get_mut(&self.listener) {
             *count -= 1;
         }
@@ -267,7 +267,7 @@ impl Drop for ConnectionPermit {
 
 impl Drop for AddressPermit {
     fn drop(&mut self) {
-        self.admission.lock().remove_address(self.address);
+        self.gate.lock().remove_address(self.address);
     }
 }
 
@@ -278,26 +278,26 @@ mod tests {
     #[test]
     fn permits_are_counted_and_released() {
         let limits = ConnectionLimits { total: 3, per_address: 2, ..Default::default() };
-        let admission = Arc::new(Admission::new(limits));
+        let gate = Arc::new(ConnectionGate::new(limits));
         let (a, b) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
-        let enter = |address| admission.enter(&Arc::from("CLIENTS"), Some(address));
+        let enter = |address| gate.enter(&Arc::from("CLIENTS"), Some(address));
         let first = enter(a).unwrap();
         let _second = enter(a).unwrap();
         assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerAddress);
         let _third = enter(b).unwrap();
         assert_eq!(enter(b).unwrap_err(), ConnectionRejection::Total);
-        admission.set_limits(ConnectionLimits { total: 9, per_address: 9, ..Default::default() });
-        admission.lock().files = 3;
+        gate.set_limits(ConnectionLimits { total: 9, per_address: 9, ..Default::default() });
+        gate.lock().files = 3;
         assert_eq!(enter(b).unwrap_err(), ConnectionRejection::Files);
         drop(first);
-        assert_eq!(admission.connections(), 2);
+        assert_eq!(gate.connections(), 2);
         enter(a).unwrap();
         let by_listener = BTreeMap::from([("clients".to_owned(), 1)]);
         let limits =
             ConnectionLimits { total: 9, per_address: 9, by_listener, ..Default::default() };
-        admission.set_limits(limits);
+        gate.set_limits(limits);
         assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerListener);
-        admission.enter(&Arc::from("OTHER"), Some(a)).unwrap();
+        gate.enter(&Arc::from("OTHER"), Some(a)).unwrap();
     }
 
     #[test]
@@ -306,8 +306,8 @@ mod tests {
         let by_address = BTreeMap::from([(a, 2)]);
         let limits =
             ConnectionLimits { total: 9, per_address: 1, by_address, ..Default::default() };
-        let admission = Arc::new(Admission::new(limits));
-        let enter = |address| admission.enter(&Arc::from("CLIENTS"), Some(address));
+        let gate = Arc::new(ConnectionGate::new(limits));
+        let enter = |address| gate.enter(&Arc::from("CLIENTS"), Some(address));
         let _permits = [enter(a).unwrap(), enter(a).unwrap(), enter(b).unwrap()];
         assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerAddress);
         assert_eq!(enter(b).unwrap_err(), ConnectionRejection::PerAddress);

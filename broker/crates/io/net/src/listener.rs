@@ -180,7 +180,7 @@ impl Listening {
     ) {
         let listener = &self.config.name;
         self.log_rejection(connections, peer, ConnectionRejection::Rate);
-        if let Ok(permit) = connections.admission.enter(listener, self.client(peer)) {
+        if let Ok(permit) = connections.gate.enter(listener, self.client(peer)) {
             machine::spawn(async move {
                 tokio::time::sleep(wait).await;
                 drop((stream, permit));
@@ -209,7 +209,7 @@ impl Listening {
         stream: Box<dyn Stream>,
         peer: SocketAddr,
     ) -> Result<(), ConnectionRejection> {
-        let permit = connections.admission.enter(&self.config.name, self.client(peer))?;
+        let permit = connections.gate.enter(&self.config.name, self.client(peer))?;
         let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker
         {
             AddressLimits::deferred(connections, peer.ip().to_canonical())

@@ -12,7 +12,7 @@ use std::time::Duration;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Semaphore;
 
-use crate::Admission;
+use crate::ConnectionGate;
 
 /// The time per core after which a tenant lets other tasks run.
 pub(super) const TENANT_SLICE: Duration = Duration::from_micros(500);
@@ -22,7 +22,7 @@ const RESERVE_DIVISOR: usize = 8;
 /// The tenants that have connections.
 #[derive(Debug)]
 pub(super) struct TenantShares {
-    admission: Arc<Admission>,
+    gate: Arc<ConnectionGate>,
     cores: usize,
     by_tenant: Mutex<BTreeMap<Arc<str>, OpenTenant>>,
 }
@@ -51,13 +51,13 @@ pub(super) struct WorkerTime {
 }
 
 impl TenantShares {
-    pub(super) fn new(admission: Arc<Admission>, cores: usize) -> Arc<Self> {
-        Arc::new(Self { admission, cores, by_tenant: Mutex::default() })
+    pub(super) fn new(gate: Arc<ConnectionGate>, cores: usize) -> Arc<Self> {
+        Arc::new(Self { gate, cores, by_tenant: Mutex::default() })
     }
 
     /// Adds a connection, unless few are left and the tenant has an equal share of the others.
     pub(super) fn join(self: &Arc<Self>, tenant: Arc<str>) -> Option<TenantShare> {
-        let (clients, max) = self.admission.client_usage();
+        let (clients, max) = self.gate.client_usage();
         let unreserved = max - max / RESERVE_DIVISOR;
         let mut by_tenant = self.by_tenant.lock().unpoisoned();
         let has_share = |open: &OpenTenant| open.connections >= unreserved / by_tenant.len();
@@ -123,14 +123,14 @@ mod tests {
 
     fn shares(total: usize) -> Arc<TenantShares> {
         let limits = ConnectionLimits { total, per_address: total, ..Default::default() };
-        TenantShares::new(Arc::new(Admission::new(limits)), 1)
+        TenantShares::new(Arc::new(ConnectionGate::new(limits)), 1)
     }
 
     #[test]
     fn one_tenant_cannot_take_the_last_connections() {
         let (shares, host) = (shares(32), Some(IpAddr::from([127, 0, 0, 1])));
         let connect = |tenant: &str| {
-            let permit = shares.admission.enter(&Arc::from("CLIENTS"), host).ok()?;
+            let permit = shares.gate.enter(&Arc::from("CLIENTS"), host).ok()?;
             Some((permit, shares.join(tenant.into())?))
         };
         let noisy: Vec<_> = std::iter::from_fn(|| connect("noisy")).collect();

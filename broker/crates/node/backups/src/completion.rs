@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_backup_core::{
     Catalog, ContentError, Coverage, DeletedTopic, Generation, GenerationSummary, Running,
-    TopicBackup, TopicList, generation_prefix, snapshot,
+    TopicBackup, TopicList, V2, generation_prefix, snapshot,
 };
 use barnabas_backup_store::BackupReader;
 use barnabas_metadata::{Image, LiveConfig};
@@ -35,7 +35,7 @@ pub(crate) async fn complete(
 ) -> Result<()> {
     backups.renew_claim(image).await?;
     let prefix = generation_prefix(backups.bucket.cluster_id(), running.generation);
-    let last = catalog.newest().filter(|_| catalog.uses_v2);
+    let last = catalog.newest();
     let secrets = last.and_then(|it| it.secrets.as_ref());
     let secrets = secrets::upload(backups, &prefix, image, secrets).await?;
     let mut content = assemble(backups, catalog, &previous.content, image).await?;
@@ -49,15 +49,11 @@ pub(crate) async fn complete(
     };
     let existing = content.topics.iter().map(|topic| topic.id).collect();
     let losses = Losses::find(&backups.reader, catalog, previous, &content).await?;
-    let (mut image, mut base) = (Image::clone(image), Arc::new(TopicList::default()));
-    if catalog.uses_v2 {
-        summary.next_producer_id = Some(std::mem::take(&mut image.producer_ids).next_producer_id);
-        base = Arc::clone(previous);
-    }
-    let version = catalog.version();
+    let (mut image, base) = (Image::clone(image), Arc::clone(previous));
+    summary.next_producer_id = Some(std::mem::take(&mut image.producer_ids).next_producer_id);
     let encode = move || -> Result<_> {
         let layer = base.next_layer(&content).map_err(ContentError::from)?;
-        let layer = layer.map(|it| (format::encode_as(version, &it), it.bases));
+        let layer = layer.map(|it| (format::encode_as(V2, &it), it.bases));
         Ok((snapshot::encode_metadata(&image, &content)?, layer))
     };
     let (metadata, layer) = backups.bucket.blocking(encode).await??;
@@ -187,7 +183,7 @@ async fn retain(
     for (topics, is_unconfirmed) in lists {
         let mut list = Generation { topics };
         packs::rewrite(backups, running.generation, &mut list).await?;
-        let encoded = format::encode_as(catalog.version(), &list);
+        let encoded = format::encode_as(V2, &list);
         let object = backups.put(&prefix, "deleted.json", encoded).await?;
         let now_ms = backups.clock().wall_ms();
         for topic in &list.topics {

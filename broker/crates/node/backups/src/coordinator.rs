@@ -7,7 +7,7 @@ use std::time::Duration;
 use barnabas_backup_core::{
     Catalog, Coverage, Part, Phase, Positions, Running, TopicList, generation_prefix,
 };
-use barnabas_metadata::{FormatVersion, Image};
+use barnabas_metadata::Image;
 use barnabas_objects::Condition;
 use barnabas_tiering::{PartitionId, format};
 
@@ -62,11 +62,11 @@ async fn step(
         return Ok(backups.poll());
     }
     let (mut catalog, condition) = backups.catalog().await?;
+    catalog.abandon_v1();
     let known = slot.take();
     let Some(running) = catalog.running else {
         let idle = backups.idle(&catalog);
         if idle.is_zero() {
-            catalog.uses_v2 |= metadata.image().format_version() >= FormatVersion::V0_4;
             catalog.read_back = backups.findings.get(&catalog);
             policy.share(&mut catalog);
             catalog.start(backups.clock().wall_ms());
@@ -154,7 +154,7 @@ impl Progress {
         let latest = metadata.image();
         let stale = self.missing(&latest);
         if !stale.is_empty() {
-            if !catalog.uses_v2 || !self.gives_up(backups, &stale, &latest) {
+            if !self.gives_up(backups, &stale, &latest) {
                 return Ok(false);
             }
             // Outside the brokers' directory, the part counts only if the catalog accepts it.

@@ -30,8 +30,8 @@ pub(crate) struct PartitionUpload {
     pub follows_restart: bool,
     /// The reusable segments, ascending. Uploads are added even if the attempt fails later.
     pub segments: Vec<RemoteSegment>,
-    /// The segments that the caller must store in a pack; `None` if the catalog allows no packs.
-    pub tails: Option<Tails>,
+    /// The segments that the caller must store in a pack.
+    pub tails: Tails,
 }
 
 /// A plan, and the state of the log that it is valid for.
@@ -171,14 +171,11 @@ impl PartitionUpload {
     ) -> Result<RemoteSegment> {
         let (bucket, id) = (&backups.bucket, partition_id(self.replica.key));
         let committer = Committer::Generation(self.generation);
-        if let Some(tails) = &mut self.tails {
-            let used: u64 = tails.values().map(|it| it.len() as u64).sum();
-            let room = PACKED_SEGMENT_BYTES.saturating_sub(used);
-            let small = bucket.read_for_pack(id, committer, slice, room).await?;
-            if let Some((segment, content)) = small {
-                tails.insert(segment.base_offset, content);
-                return Ok(segment);
-            }
+        let used: u64 = self.tails.values().map(|it| it.len() as u64).sum();
+        let room = PACKED_SEGMENT_BYTES.saturating_sub(used);
+        if let Some((segment, content)) = bucket.read_for_pack(id, committer, slice, room).await? {
+            self.tails.insert(segment.base_offset, content);
+            return Ok(segment);
         }
         let segment = bucket.upload(id, committer, slice).await?;
         if self.replica.log.truncations() == truncations {

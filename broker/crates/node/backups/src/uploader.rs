@@ -79,8 +79,8 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
 /// Returns the time until the next step.
 async fn step(backups: &Backups, policy: &Policy, slot: &mut Option<Uploads>) -> Result<Duration> {
     let (mut catalog, condition) = backups.catalog().await?;
-    // Without any entry, the coordinator is of an earlier release, and would drop this one.
-    if !catalog.retentions.is_empty() && policy.share(&mut catalog) {
+    // The coordinator creates the catalog. If it runs 0.5.0, it may have begun with version 1.
+    if catalog.abandon_v1() || (catalog.last_started > 0 && policy.share(&mut catalog)) {
         backups.replace(catalog.clone(), condition).await?;
     }
     let known = slot.take();
@@ -95,9 +95,7 @@ async fn step(backups: &Backups, policy: &Policy, slot: &mut Option<Uploads>) ->
         let epochs: Vec<_> =
             part.entries.iter().map(|it| (key_of(it), it.log.leader_epoch)).collect();
         part.corrupt = backups.bucket.take_corrupt();
-        if catalog.uses_v2 {
-            part.shrink(&uploads.previous);
-        }
+        part.shrink(&uploads.previous);
         let prefix = running.parts_prefix(backups.bucket.cluster_id());
         let name = format!("broker-{}.json", backups.node_id);
         backups.put(&prefix, &name, format::encode(&part)).await?;
@@ -200,7 +198,7 @@ impl Uploads {
             segments: self.segments.remove(&key).unwrap_or_else(|| previous.segments.clone()),
             follows_restart: self.follows_restart || previous.stale_since_ms.is_some(),
             previous,
-            tails: catalog.uses_v2.then(BTreeMap::new),
+            tails: BTreeMap::new(),
         }
     }
 
@@ -214,10 +212,7 @@ impl Uploads {
         let key = replica.key;
         self.segments.insert(key, segments);
         let has_end = replica.latest(ReadKind::Uncommitted).is_some();
-        // Only the catalogs that allow packs allow partial generations.
-        if tails.is_some()
-            && count_failed_read(self.failed_reads.entry(key).or_default(), &result, has_end)
-        {
+        if count_failed_read(self.failed_reads.entry(key).or_default(), &result, has_end) {
             outcome.part.unreadable.push(partition_id(key));
         }
         let log = result.map_err(|error| {
@@ -227,9 +222,10 @@ impl Uploads {
         })?;
         let Some(log) = log else { return Ok(()) };
         let entry = PartEntry { topic_id: key.topic, log };
-        match tails.filter(|tails| !tails.is_empty()) {
-            Some(tails) => outcome.pack.add(entry, tails),
-            None => outcome.part.entries.push(entry),
+        if tails.is_empty() {
+            outcome.part.entries.push(entry);
+        } else {
+            outcome.pack.add(entry, tails);
         }
         Ok(())
     }

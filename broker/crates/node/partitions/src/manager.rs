@@ -358,6 +358,12 @@ impl Partitions {
         Ok(points.iter().all(|(log, it)| dir.checkpoints.offsets_for(log).recovery_point >= *it))
     }
 
+    /// The id of this broker.
+    #[must_use]
+    pub fn node_id(&self) -> i32 {
+        self.node_id
+    }
+
     /// Marks a directory as in use even if it has no logs.
     async fn mark_in_use(&self, dir: &Arc<LogDir>) {
         if !dir.has_shutdown_marker() && !dir.checkpoints.were_absent() {
@@ -423,11 +429,6 @@ impl Partitions {
                 is_unavailable: unavailable.is_some(),
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, key, resolver),
-                withholds_report: resolver.withholds_report(
-                    partition,
-                    self.node_id,
-                    self.has_started(),
-                ),
                 is_active: resolver.is_active(self.node_id),
             }),
         }

@@ -38,8 +38,6 @@ pub struct RestoreContext {
     pub controller: Box<dyn ControllerAccess>,
     /// The disk that has the key file.
     pub disk: Arc<dyn Disk>,
-    /// Whether the cluster of an image places groups like release 0.1.0.
-    pub uses_legacy_placement: fn(&Image) -> bool,
     /// The settings of a cluster restore.
     pub source: SourceOptions,
 }

@@ -11,7 +11,7 @@ const HOLD_TOKEN: &str = "barnabas.hold.token";
 
 /// The requests that client listeners serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Admission {
+pub enum GateState {
     /// All requests.
     Open = 0,
     /// Only those of brokers, which the ACLs now identify.
@@ -20,10 +20,10 @@ pub enum Admission {
     Closed = 2,
 }
 
-/// The current [`Admission`], cheap enough to read for every request.
+/// The current [`GateState`], cheap enough to read for every request.
 #[derive(Debug)]
 pub struct ListenerGate {
-    admission: AtomicU8,
+    state: AtomicU8,
     /// Whether [`HOLD_TOKEN`] awaits its release. No later config change closes the gate again.
     is_held: AtomicBool,
 }
@@ -34,7 +34,7 @@ impl ListenerGate {
     pub fn new(static_config: &LiveConfig) -> Self {
         let is_held = !static_config.text(HOLD_TOKEN).is_empty();
         Self {
-            admission: AtomicU8::new(admission(&Image::default(), static_config, is_held) as u8),
+            state: AtomicU8::new(state(&Image::default(), static_config, is_held) as u8),
             is_held: AtomicBool::new(is_held),
         }
     }
@@ -46,28 +46,28 @@ impl ListenerGate {
             self.is_held.store(false, Ordering::Release);
         }
         let is_held = self.is_held.load(Ordering::Acquire);
-        self.admission.store(admission(image, static_config, is_held) as u8, Ordering::Release);
+        self.state.store(state(image, static_config, is_held) as u8, Ordering::Release);
     }
 
     /// The requests that are served now.
-    pub fn admission(&self) -> Admission {
-        match self.admission.load(Ordering::Acquire) {
-            0 => Admission::Open,
-            1 => Admission::Brokers,
-            _ => Admission::Closed,
+    pub fn state(&self) -> GateState {
+        match self.state.load(Ordering::Acquire) {
+            0 => GateState::Open,
+            1 => GateState::Brokers,
+            _ => GateState::Closed,
         }
     }
 }
 
-fn admission(image: &Image, static_config: &LiveConfig, is_held: bool) -> Admission {
+fn state(image: &Image, static_config: &LiveConfig, is_held: bool) -> GateState {
     match RestorePhase::of(image, static_config.file()) {
-        Some(RestorePhase::Pending | RestorePhase::Metadata) => Admission::Closed,
-        Some(RestorePhase::Held) => Admission::Brokers,
+        Some(RestorePhase::Pending | RestorePhase::Metadata) => GateState::Closed,
+        Some(RestorePhase::Held) => GateState::Brokers,
         Some(RestorePhase::Serving | RestorePhase::Independent | RestorePhase::Refused) | None => {
             if is_held {
-                Admission::Brokers
+                GateState::Brokers
             } else {
-                Admission::Open
+                GateState::Open
             }
         }
     }
@@ -85,9 +85,9 @@ mod tests {
     fn holds_clients_until_own_token_is_released() {
         let static_config = LiveConfig::from_iter(&[(HOLD_TOKEN, "2")]);
         let gate = ListenerGate::new(&static_config);
-        assert_eq!(gate.admission(), Admission::Brokers);
+        assert_eq!(gate.state(), GateState::Brokers);
         for (token, expected) in
-            [("1", Admission::Brokers), ("2", Admission::Open), ("3", Admission::Open)]
+            [("1", GateState::Brokers), ("2", GateState::Open), ("3", GateState::Open)]
         {
             let record = MetadataRecord::Config(ConfigRecord {
                 resource_type: ConfigResourceType::Broker.value(),
@@ -97,23 +97,23 @@ mod tests {
             });
             let image = Image::from_records(&[record], Provenance::default()).unwrap();
             gate.apply(&image, &static_config);
-            assert_eq!(gate.admission(), expected, "{token}");
+            assert_eq!(gate.state(), expected, "{token}");
         }
     }
 
     #[test]
     fn follows_stored_phase_even_without_restore_settings() {
-        assert_eq!(ListenerGate::new(&LiveConfig::default()).admission(), Admission::Open);
+        assert_eq!(ListenerGate::new(&LiveConfig::default()).state(), GateState::Open);
         let gate = ListenerGate::new(&LiveConfig::from_iter(&[(SOURCE_CONFIG, "file:///old")]));
-        assert_eq!(gate.admission(), Admission::Closed);
+        assert_eq!(gate.state(), GateState::Closed);
         for (phase, expected) in [
-            (RestorePhase::Metadata, Admission::Closed),
-            (RestorePhase::Held, Admission::Brokers),
-            (RestorePhase::Serving, Admission::Open),
+            (RestorePhase::Metadata, GateState::Closed),
+            (RestorePhase::Held, GateState::Brokers),
+            (RestorePhase::Serving, GateState::Open),
         ] {
             let image = Image::from_records(&[phase.record()], Provenance::default()).unwrap();
             gate.apply(&image, &LiveConfig::default());
-            assert_eq!(gate.admission(), expected);
+            assert_eq!(gate.state(), expected);
         }
     }
 }

@@ -20,6 +20,6 @@ mod source;
 pub use barnabas_backup_core::SelectionOptions;
 pub use context::{ControllerAccess, RestoreContext, SourceOptions};
 pub use error::RestoreError;
-pub use gate::{Admission, ListenerGate};
+pub use gate::{GateState, ListenerGate};
 pub use service::Restorer;
 pub use source::find_topic;

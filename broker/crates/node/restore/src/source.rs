@@ -6,6 +6,7 @@ use std::sync::Arc;
 use barnabas_backup_core::{BackupKey, Selection, TopicBackup, rewind_links};
 use barnabas_backup_store::{BackupReader, TopicChoice};
 use barnabas_controller::{RestoredCluster, RestoredTopic};
+use barnabas_metadata::group_hashing::MASKED;
 use barnabas_metadata::image::{Delta, Image};
 use barnabas_metadata::restore::{ClusterRestore, TopicRestore, legacy_placement_record};
 use barnabas_storage::disk::read_file;
@@ -94,7 +95,7 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, R
     let image = reader.image(&summary, key.as_ref()).await?;
     let mut records = rewind_links(&image, &topics, summary.started_ms);
     // The placement follows from broker registrations, which are not restored.
-    records.extend((context.uses_legacy_placement)(&image).then(legacy_placement_record));
+    records.extend((image.group_hashing() == MASKED).then(|| legacy_placement_record(true)));
     let mut delta = Delta::new(&image);
     for record in &records {
         delta.replay(record).map_err(|_| RestoreError::Corrupt(summary.metadata.key.clone()))?;

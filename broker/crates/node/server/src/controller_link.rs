@@ -54,7 +54,7 @@ pub enum ForwardOutcome {
     /// The response to the embedded request, including its header.
     Responded(SecretBytes),
     /// The controller accepts no envelopes from this node, for example because it is in the same
-    /// process or of an earlier release. The request was not applied.
+    /// process. The request was not applied.
     Declined,
     /// The controller failed to produce a response and may have applied the request. A retry would
     /// fail in the same way.

@@ -58,6 +58,12 @@ pub enum LifecycleError {
     /// Registration did not succeed before the timeout.
     #[error("the broker could not register: {0}")]
     Registration(String),
+    /// A broker of a release before 0.5.0 is running.
+    #[error(
+        "broker {0} runs a release before Barnabas 0.5.0: upgrade through 0.5.0, or stop all nodes \
+         and start them with the new release"
+    )]
+    OutdatedBroker(i32),
     /// The metadata log failed.
     #[error("the metadata log failed: {0}")]
     Metadata(Arc<MetadataError>),

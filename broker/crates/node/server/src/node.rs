@@ -206,7 +206,7 @@ impl Node {
     fn apply_configs(&self, image: &Image) {
         let live = self.cluster.config(image);
         let limit = |key| usize::try_from(live.get::<i64>(key)).unwrap_or(usize::MAX);
-        self.connections.admission.set_limits(ConnectionLimits {
+        self.connections.gate.set_limits(ConnectionLimits {
             total: limit(&key::MAX_CONNECTIONS),
             per_address: limit(&key::MAX_CONNECTIONS_PER_IP),
             by_address: live.get(&key::MAX_CONNECTIONS_PER_IP_OVERRIDES),

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use barnabas_controller::{RestoreRequest, RestoreResponse};
-use barnabas_coordinators::GroupCoordinator;
 use barnabas_restore::{ControllerAccess, RestoreContext, Restorer, SourceOptions};
 use barnabas_runtime::Machine;
 use barnabas_tiered_storage::ClusterBucket;
@@ -36,7 +35,6 @@ pub(crate) fn restorer(
         bucket: Arc::clone(bucket),
         controller: Box::new(node.cluster.controller.clone()),
         disk: Arc::clone(&machine.disk),
-        uses_legacy_placement: GroupCoordinator::uses_legacy_placement,
         source: source.unwrap_or_default(),
     }))
 }

@@ -48,7 +48,6 @@ impl Cluster {
         };
         let mut hosts = scenario.members.iter().map(host).collect::<Result<Vec<_>, _>>()?;
         for host in &mut hosts {
-            host.has_old_format = scenario.features.old_format;
             if let Some(path) = scenario.backup_key_file().map(Path::new) {
                 // Without the file no backup completes, which is a violation.
                 let _ = host.edit_files(|disk| write_atomically(disk, path, &[b'k'; 32], false));

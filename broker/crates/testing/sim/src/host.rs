@@ -10,8 +10,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use barnabas_broker::{InitialVoters, Service, StartError, prepare};
-use barnabas_metadata::FormatVersion;
-use barnabas_metadata_log::{read_bootstrap, write_bootstrap};
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::Sandbox;
 use barnabas_server::Node;
@@ -30,6 +28,7 @@ use crate::rot::flip;
 use crate::scenario::Layout;
 use crate::store::SimStore;
 use crate::trace::Trace;
+
 pub use exit::{Exit, ExitCause};
 
 /// The environment shared by all hosts of a simulation.
@@ -66,8 +65,6 @@ pub struct Host {
     pub has_damaged_files: bool,
     /// How often the host's metadata log was replaced by an empty one.
     pub metadata_losses: u32,
-    /// Whether the next process bootstraps the cluster in the format of 0.3.0.
-    pub has_old_format: bool,
     world: World,
     layout: Layout,
     /// The settings apart from those of the layout.
@@ -119,7 +116,6 @@ impl Host {
             world: world.clone(),
             has_damaged_files: false,
             metadata_losses: 0,
-            has_old_format: false,
             config: config(&layout, &settings)?,
             layout,
             settings,
@@ -197,11 +193,11 @@ impl Host {
         let node = Arc::new(OnceLock::new());
         self.world.network.attach_node(self.address, Arc::downgrade(&node));
         let (config, cluster_id) = (self.config.clone(), self.cluster_id.clone());
-        let (voters, is_old) = (self.voters.clone(), std::mem::take(&mut self.has_old_format));
+        let voters = self.voters.clone();
         let (published, trace, id) = (Arc::clone(&node), self.world.trace.clone(), self.id);
         let (started_at, disk_failures) = (Instant::now(), self.disk.failures());
         let task = sandbox.spawn(async move {
-            let run = run_node(config, cluster_id, voters, is_old, machine, published, stopped);
+            let run = run_node(config, cluster_id, voters, machine, published, stopped);
             let result = Box::pin(run).await;
             match &result {
                 Ok(()) => trace.event(|| format!("node {id} stopped")),
@@ -314,19 +310,11 @@ async fn run_node(
     config: BrokerConfig,
     cluster_id: String,
     voters: InitialVoters,
-    has_old_format: bool,
     machine: Machine,
     published: Arc<OnceLock<Arc<Node>>>,
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), StartError> {
     let dirs = prepare(machine.disk.as_ref(), &config, Some(&cluster_id), &voters)?;
-    if has_old_format {
-        let (disk, dir) = (machine.disk.as_ref(), &config.metadata_log_dir);
-        let mut records = read_bootstrap(disk, dir)?;
-        records.retain(|record| *record != FormatVersion::LATEST.record());
-        records.push(FormatVersion::V0_3.record());
-        write_bootstrap(disk, dir, records)?;
-    }
     let shutdown = async {
         let _ = (&mut stopped).await;
     };

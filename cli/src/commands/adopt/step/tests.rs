@@ -79,7 +79,6 @@ struct World {
     is_paused: bool,
     has_blocker: bool,
     has_cluster: bool,
-    is_fenced: bool,
     /// Whether the PVCs, Services and CAs would survive the deletion of Strimzi's resources.
     is_released: bool,
     /// How many steps of [`HAND_OVER`] have run.
@@ -96,7 +95,6 @@ impl World {
             is_paused: true,
             has_blocker: false,
             has_cluster: false,
-            is_fenced: false,
             is_released: false,
             handed_over: 0,
             is_prompt,
@@ -155,9 +153,8 @@ impl World {
         match step {
             Step::Note(_) | Step::Check => {}
             Step::ReleaseOwners => self.is_released = true,
-            Step::Fence => self.is_fenced = true,
             Step::CreateCluster => {
-                assert!(self.is_fenced && done.contains(&Step::Check));
+                assert!(done.contains(&Step::Check));
                 self.has_cluster = true;
             }
             Step::Node(id, step) => self.execute_on(*id, *step, done),
@@ -170,7 +167,6 @@ impl World {
             }
             Step::DeleteLeftovers => {
                 assert!(!self.has_cluster);
-                self.is_fenced = false;
             }
             Step::RestoreOwners => {
                 self.is_released = false;

@@ -13,7 +13,7 @@ use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::labels::INSTANCE;
-use crate::cluster::resources::{CLUSTER_ID, fence, metadata};
+use crate::cluster::resources::{CLUSTER_ID, metadata, retain};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
 use crate::k8s::secret::{SecretWrite, apply_secret};
@@ -102,12 +102,7 @@ pub(super) async fn ca_metadata(
     let mut metadata = metadata(spec, &name, None);
     metadata.annotations = Some([(CLUSTER_ID.to_owned(), spec.id.clone())].into());
     if !is_owned {
-        metadata.owner_references = None;
-        metadata.labels.get_or_insert_default().remove(INSTANCE);
-    }
-    // The operator of 0.4.0 would reissue the certificates under other names.
-    if spec.layout.is_strimzi() {
-        fence(&mut metadata);
+        retain(&mut metadata);
     }
     Ok(metadata)
 }

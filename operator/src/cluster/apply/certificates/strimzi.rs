@@ -8,7 +8,7 @@ use kube::{Api, Client, ResourceExt};
 use super::secrets::{SecretData, secret_data};
 use super::{CLIENTS_KEY, NODES_KEY};
 use crate::cluster::conflict::Conflict;
-use crate::cluster::resources::{CLIENTS_CA, NODES_CA, fence, labels, metadata};
+use crate::cluster::resources::{CLIENTS_CA, NODES_CA, labels, metadata, retain};
 use crate::cluster::spec::Spec;
 use crate::k8s::secret::{SecretWrite, apply_secret};
 use crate::pkcs12::trust_store;
@@ -55,7 +55,7 @@ pub(super) async fn import(
 }
 
 fn is_own(secret: &Secret, spec: &Spec) -> bool {
-    secret.labels().get(labels::FENCED) == Some(&spec.name)
+    [labels::CLUSTER, labels::FENCED].iter().any(|it| secret.labels().get(*it) == Some(&spec.name))
 }
 
 /// Writes the certificates of the nodes' and the clients' CAs to Strimzi's Secrets. A Secret
@@ -81,7 +81,7 @@ pub(super) async fn publish(client: &Client, spec: &Spec, sets: [&CaSet; 2]) -> 
             [(CERTIFICATE, bundle.into()), (STORE, store), (STORE_PASSWORD, password.into())];
         let data = data.map(|(key, bytes)| (key.to_owned(), ByteString(bytes)));
         let mut metadata = metadata(spec, &name, None);
-        fence(&mut metadata);
+        retain(&mut metadata);
         let secret = Secret { metadata, data: Some(data.into()), ..Secret::default() };
         apply_secret(&api, secret, SecretWrite { is_new: found.is_none(), dry_run: false }).await?;
     }

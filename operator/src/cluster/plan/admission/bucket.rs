@@ -2,11 +2,9 @@
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::RestorePhase;
-use barnabas_crds::config::dynamic::{has_dynamic_retention, tag_version};
 
 use crate::cluster::history::History;
 use crate::cluster::plan::config_files::is_same_image;
-use crate::cluster::spec::bucket::BackupRetention;
 use crate::cluster::spec::{Spec, image};
 use crate::cluster::state::observed::Observed;
 
@@ -15,30 +13,21 @@ pub(crate) fn phase(cluster: &KafkaCluster) -> RestorePhase {
     restore.map_or_default(|restore| restore.phase)
 }
 
-/// Keeps an edit of only the backups' retention out of the pods, if dynamic configs can deliver it.
+/// Keeps an edit of only the backups' retention out of the pods. Dynamic configs deliver it.
 /// The config files catch up when other bucket settings or the image change.
 pub(super) fn keep_retention(mut spec: Spec, history: &History, observed: &Observed) -> Spec {
     let Some((new, old)) = spec.bucket.as_deref().zip(history.checked_bucket(&spec)) else {
         return spec;
     };
     let pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
-    let is_dynamic =
-        has_dynamic_retention(Some(&*spec.image).filter(|it| spec.image_given || is_earlier(it)))
-            && pods.filter_map(image::from_pod_spec).all(|it| is_same_image(it, &spec.image));
-    let is_kept = is_dynamic
+    let is_kept = pods.filter_map(image::from_pod_spec).all(|it| is_same_image(it, &spec.image))
         && new.source == old.source
         && new.storage.without_retention() == old.storage.without_retention();
-    let configs = new.retention();
-    spec.backup_retention = Some(Box::new(BackupRetention { configs, is_dynamic }));
+    spec.backup_retention = Some(new.retention());
     if let Some(bucket) = spec.bucket.as_mut().filter(|_| is_kept) {
         bucket.storage.clone_from(&old.storage);
     }
     spec
-}
-
-/// Whether the tag names an earlier release, as when the chart's `brokerImage` is pinned.
-fn is_earlier(image: &str) -> bool {
-    tag_version(image).is_some_and(|it| Some(it) < tag_version(crate::BROKER_IMAGE))
 }
 
 /// Returns `spec` with the bucket settings that the nodes get.

@@ -2,7 +2,6 @@
 //!
 //! What a check examines depends on the holds before it, so admission requests them one by one.
 
-use super::image::UnverifiedImage;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::spec::Spec;
 use crate::condition::Health;
@@ -10,7 +9,6 @@ use crate::condition::Health;
 /// Each field is `None` until its check has run in this reconciliation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Checks {
-    pub image: Option<Option<UnverifiedImage>>,
     /// Why the bucket settings are not applied yet.
     pub bucket: Option<Option<Health>>,
     /// Why the CAs of a deleted cluster were not discarded.
@@ -24,8 +22,6 @@ pub(crate) struct CertificateResult {
     pub conflict: Option<Conflict>,
     /// Whether `conflict` kept the nodes' Secret from being updated.
     pub is_stale: bool,
-    /// Whether nodes must stay on plaintext because certificates cannot be issued.
-    pub is_plaintext: bool,
     /// The user's Secrets of which the nodes have no copy.
     pub missing: Vec<Conflict>,
 }
@@ -39,7 +35,6 @@ pub(crate) struct PendingCheck {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckKind {
-    Image,
     Bucket,
     LeftoverCas,
     Certificates,

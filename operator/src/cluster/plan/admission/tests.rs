@@ -1,13 +1,12 @@
-use barnabas_crds::cluster::ActionType::{Reconfigure, Restart};
+use barnabas_crds::cluster::ActionType::Reconfigure;
 use barnabas_crds::preview::predict;
 
 use super::checks::CertificateResult;
-use super::image::{ImageFeature, UnverifiedImage};
 use super::*;
 use crate::cluster::fixtures::{ID, cluster, defaults, resource, running, with_bucket};
 use crate::cluster::plan::pod_change::before_roll;
 use crate::cluster::remembered::Remembered;
-use crate::cluster::spec::{TlsStage, parse};
+use crate::cluster::spec::parse;
 
 const OPEN: &str = "{name: open, port: 9092}";
 
@@ -25,14 +24,14 @@ fn serving(listeners: &str) -> ClusterState {
         raw.spec.node_pools[0].replicas = 3;
         set_listeners(raw, listeners);
     });
-    (old.stage, old.admitted) = (TlsStage::TlsOnly, Some(NodeSettings::of(&old)));
+    old.admitted = Some(NodeSettings::of(&old));
     let remembered = Remembered { quorum_formed: true, ..Remembered::default() };
     ClusterState { observed: before_roll(&old, &old), remembered, ..ClusterState::default() }
 }
 
 fn passed() -> Checks {
     let certificates = Some(CertificateResult::default());
-    Checks { image: Some(None), bucket: Some(None), leftover_cas: Some(None), certificates }
+    Checks { bucket: Some(None), leftover_cas: Some(None), certificates }
 }
 
 fn admit_edit(
@@ -50,53 +49,41 @@ fn admit_edit(
 #[test]
 fn later_checks_examine_only_what_earlier_ones_admit() {
     let state = serving(OPEN);
-    let edit = |raw: &mut KafkaCluster| {
-        with_bucket(raw);
-        raw.spec.image = Some("other".to_owned());
+    let next = |checks: &Checks| {
+        let PendingCheck { kind, subject } = admit_edit(&state, checks, with_bucket).unwrap_err();
+        (kind, subject.bucket.is_some())
     };
     let mut checks = Checks::default();
-    let next = |checks: &Checks| {
-        let PendingCheck { kind, subject } = admit_edit(&state, checks, edit).unwrap_err();
-        (kind, subject.image == "other", subject.bucket.is_some())
-    };
-    assert_eq!(next(&checks), (CheckKind::Image, true, true));
-    let failure = Some("no such command".to_owned());
-    checks.image =
-        Some(Some(UnverifiedImage { feature: ImageFeature::Extensions { level: 1 }, failure }));
-    assert_eq!(next(&checks), (CheckKind::Bucket, false, true));
+    assert_eq!(next(&checks), (CheckKind::Bucket, true));
     checks.bucket = Some(Some(Health::stalled(Reason::BucketCheckFailed, "access denied")));
-    assert_eq!(next(&checks), (CheckKind::Certificates, false, false));
+    assert_eq!(next(&checks), (CheckKind::Certificates, false));
 }
 
 #[test]
 fn no_combination_of_holds_delays_revocation() {
     let kept = external("type: nodePort");
     let state = serving(&format!("{OPEN}, {kept}"));
-    for causes in 0..128 {
+    for causes in 0..64 {
         let has = |bit: u32| causes >> bit & 1 == 1;
         let mut checks = passed();
-        let failure = Some("failed".to_owned());
-        let unverified =
-            UnverifiedImage { feature: ImageFeature::Extensions { level: 1 }, failure };
-        checks.image = Some(has(0).then_some(unverified));
-        checks.bucket = Some(has(1).then(|| Health::stalled(Reason::BucketCheckFailed, "denied")));
-        let conflict = has(2).then(|| Conflict::SecretRejected { why: "quota".to_owned() });
+        checks.bucket = Some(has(0).then(|| Health::stalled(Reason::BucketCheckFailed, "denied")));
+        let conflict = has(1).then(|| Conflict::SecretRejected { why: "quota".to_owned() });
         checks.certificates = Some(CertificateResult { conflict, ..Default::default() });
         let (admitted, holds) = admit_edit(&state, &checks, |raw| {
             let wrong = external("type: sni, host: test, advertisedHost: a.test");
-            set_listeners(raw, if has(3) { &wrong } else { &kept });
-            raw.spec.cluster_id = has(4).then(|| "AAAAAAAAAAAAAAAAAAAAAA".to_owned());
-            raw.spec.maintenance.get_or_insert_default().paused = has(5);
-            if has(6) {
+            set_listeners(raw, if has(2) { &wrong } else { &kept });
+            raw.spec.cluster_id = has(3).then(|| "AAAAAAAAAAAAAAAAAAAAAA".to_owned());
+            raw.spec.maintenance.get_or_insert_default().paused = has(4);
+            if has(5) {
                 raw.spec.node_pools[0].config = serde_yaml::from_str("{typo: 1}").unwrap();
             }
         })
         .unwrap();
         assert_eq!(holds.blocks(), Blocks::Nothing, "{holds:?}");
         assert_eq!(json_of(&admitted.listeners), json_of_yaml(&kept), "{holds:?}");
-        let expected = [Held::Image, Held::Bucket, Held::Secrets, Held::Addresses, Held::ClusterId];
+        let expected = [Held::Bucket, Held::Secrets, Held::Addresses, Held::ClusterId];
         assert!((0..).zip(expected).all(|(bit, it)| holds.has(it) == has(bit)), "{holds:?}");
-        assert_eq!(holds.has(Held::Configs), has(6));
+        assert_eq!(holds.has(Held::Configs), has(5));
     }
 }
 
@@ -153,40 +140,21 @@ fn only_new_cluster_waits_for_bucket_check() {
 }
 
 #[test]
-fn retention_of_backups_restarts_only_images_that_may_need_it() {
-    for (image, is_dynamic) in
-        [(None, true), (Some("b:0.5.0"), true), (Some("b:0.4.0"), false), (Some("b"), false)]
-    {
-        let edit = |raw: &mut KafkaCluster, weeks| {
-            with_bucket(raw);
-            (raw.spec.node_pools[0].replicas, raw.spec.image) = (3, image.map(str::to_owned));
-            let storage = raw.spec.tiered_storage.as_mut().unwrap();
-            storage.backup.as_mut().unwrap().weekly_generations = Some(weeks);
-        };
-        let old = cluster(|raw| edit(raw, 4));
-        let state = ClusterState { observed: before_roll(&old, &old), ..ClusterState::default() };
-        let (admitted, _) = admit_edit(&state, &passed(), |raw| edit(raw, 52)).unwrap();
-        assert_eq!(admitted.bucket == old.bucket, is_dynamic, "{image:?}");
-        let retention = admitted.backup_retention.as_ref().unwrap();
-        assert!(retention.is_dynamic == is_dynamic && retention.configs.values().eq(["52"]));
+fn retention_of_backups_restarts_nothing() {
+    let edit = |raw: &mut KafkaCluster, weeks| {
+        with_bucket(raw);
+        (raw.spec.node_pools[0].replicas, raw.spec.image) = (3, Some("b:latest".to_owned()));
+        let storage = raw.spec.tiered_storage.as_mut().unwrap();
+        storage.backup.as_mut().unwrap().weekly_generations = Some(weeks);
+    };
+    let old = cluster(|raw| edit(raw, 4));
+    let state = ClusterState { observed: before_roll(&old, &old), ..ClusterState::default() };
+    let (admitted, _) = admit_edit(&state, &passed(), |raw| edit(raw, 52)).unwrap();
+    assert_eq!(admitted.bucket, old.bucket);
+    assert!(admitted.backup_retention.as_ref().unwrap().values().eq(["52"]));
 
-        let [mut before, mut after] = [resource(), resource()];
-        edit(&mut before, 4);
-        edit(&mut after, 52);
-        let predicted = predict(Some(&before), &after).into_iter().map(|it| it.type_);
-        assert!(predicted.eq([if is_dynamic { Reconfigure } else { Restart }]), "{image:?}");
-    }
-}
-
-#[test]
-fn retention_of_backups_is_static_if_default_image_is_of_earlier_release() {
-    let mut raw = resource();
-    with_bucket(&mut raw);
-    let mut spec = parse(&raw, ID, &defaults()).unwrap();
-    "b:0.3.0".clone_into(&mut spec.image);
-    let mut old = cluster(with_bucket);
-    old.image.clone_from(&spec.image);
-    let observed = before_roll(&old, &old);
-    let kept = bucket::keep_retention(spec.clone(), &History::read(&spec, &observed), &observed);
-    assert!(!kept.backup_retention.unwrap().is_dynamic);
+    let [mut before, mut after] = [resource(), resource()];
+    edit(&mut before, 4);
+    edit(&mut after, 52);
+    assert!(predict(Some(&before), &after).into_iter().map(|it| it.type_).eq([Reconfigure]));
 }

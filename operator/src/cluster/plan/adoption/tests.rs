@@ -8,12 +8,10 @@ use super::super::roll::tests::healthy;
 use super::super::{claims, recovery};
 use super::*;
 use crate::cluster::fixtures::{ID, cluster, running, spec};
-use crate::cluster::ownership::is_ours;
+use crate::cluster::resources::build;
 use crate::cluster::resources::pod::CONFIG;
-use crate::cluster::resources::{build, labels};
-use crate::cluster::spec::TlsStage;
 use crate::cluster::state::live::KafkaState;
-use crate::k8s::ownership::Owner;
+use crate::kafka::OwnLevels;
 
 const SPEC: &str = "
 layout: Strimzi
@@ -58,11 +56,7 @@ fn object(target: &Target, kind: &str, name: &str) -> Value {
 }
 
 fn config(target: &Target) -> String {
-    let set = object(
-        &Target { stage: TlsStage::TlsOnly, ..target.clone() },
-        "StatefulSet",
-        "events-dual",
-    );
+    let set = object(&target.clone(), "StatefulSet", "events-dual");
     set["spec"]["template"]["metadata"]["annotations"][CONFIG].as_str().unwrap().to_owned()
 }
 
@@ -109,26 +103,6 @@ fn authorization_follows_strimzis_and_not_the_listeners() {
 }
 
 #[test]
-fn operator_of_0_4_finds_the_service_account_taken() {
-    let plaintext = |raw: &mut KafkaCluster| {
-        let listener = "{name: a, port: 9092, authentication: {type: scram-sha-512}}";
-        raw.spec.listeners = vec![serde_yaml::from_str(listener).unwrap()];
-    };
-    for (target, is_fenced) in
-        [(cluster(adopted), true), (cluster(plaintext), true), (cluster(|_| {}), false)]
-    {
-        let account = object(&target, "ServiceAccount", "events-broker");
-        let metadata = serde_json::from_value(account["metadata"].clone()).unwrap();
-        let uid = Some(target.owner.uid.as_str());
-        assert!(is_ours(&metadata, "events", uid));
-        assert_ne!(
-            Owner { label: labels::CLUSTER, name: "events", uid }.owns(&metadata),
-            is_fenced
-        );
-    }
-}
-
-#[test]
 fn runs_only_own_nodes_and_touches_nothing_of_strimzi() {
     let (desired, state) = mixed(&[0, 1], None);
     let kinds = Vec::from_iter(desired.objects.iter().map(|it| it.api.kind.as_str()));
@@ -159,6 +133,15 @@ fn node_may_stop_only_while_the_others_are_in_sync() {
         state.live = None;
         assert_eq!(plan(&desired, &state).unwrap().progress.0, Reason::RollPaused);
     }
+}
+
+#[test]
+fn no_node_stops_while_kafka_could_not_join() {
+    let (desired, mut state) = mixed(&[], Some(0));
+    let levels = OwnLevels { format: 1, extensions: 2, obstacle: None };
+    state.live.as_mut().unwrap().own_levels = Some(levels);
+    let (reason, message) = plan(&desired, &state).unwrap().progress;
+    assert!(reason == Reason::RollPaused && message.contains("feature downgrade"), "{message}");
 }
 
 #[test]

@@ -47,7 +47,7 @@ impl ConfigDiff {
         let templates = config_files::in_templates(target, &state.observed);
         let pods = config_files::in_pods(&state.observed);
         let mut diff = Self::default();
-        for (name, requested) in managed(target, state, ledger) {
+        for (name, requested) in managed(target, state) {
             let Some(desired) = effective_value(name, requested) else { continue };
             let (specified, entry) = (requested.get(name), ledger.cluster.get(name));
             let recorded = entry.and_then(LedgerEntry::value);
@@ -85,11 +85,7 @@ impl ConfigDiff {
 }
 
 /// The names to compare, each with the configs that have its requested value.
-fn managed<'a>(
-    target: &'a Target,
-    state: &ClusterState,
-    ledger: &ConfigLedger,
-) -> Vec<(&'static str, &'a Configs)> {
+fn managed<'a>(target: &'a Target, state: &ClusterState) -> Vec<(&'static str, &'a Configs)> {
     // A rejection would hold back all other configs. Every release accepts the deletion.
     let awaits_upgrade = target.config.get(LOG_DURABLE_ACKS).is_some_and(|it| it != "true")
         && !state.live.as_ref().is_some_and(|live| live.accepts_durability_default);
@@ -97,9 +93,7 @@ fn managed<'a>(
     let names = NAMES.iter().filter(|name| !is_skipped(name));
     let mut all: Vec<_> = names.map(|name| (*name, &target.config)).collect();
     if let Some(retention) = &target.backup_retention {
-        let names = BACKUP_RETENTION.into_iter();
-        let names = names.filter(|name| retention.is_dynamic || ledger.cluster.contains_key(*name));
-        all.extend(names.map(|name| (name, &retention.configs)));
+        all.extend(BACKUP_RETENTION.map(|name| (name, retention)));
     }
     all
 }

@@ -9,7 +9,6 @@ use crate::cluster::fixtures::{running, spec, three_node_cluster, with_bucket};
 use crate::cluster::plan::config_files;
 use crate::cluster::plan::roll::tests::healthy;
 use crate::cluster::resources::pod::template;
-use crate::cluster::spec::bucket::BackupRetention;
 use crate::cluster::spec::rollout::RolloutGate::{Canary, Closed, Open, Rollback};
 use crate::cluster::state::config_ledger::RejectedConfigs;
 use crate::cluster::target::Target;
@@ -174,12 +173,9 @@ fn sets_retention_of_backups_until_all_files_have_it() {
     const WEEKLY: &str = "barnabas.backup.weekly.generations";
     let mut model = Model::new(&[]);
     let configs = Configs::from([(WEEKLY.to_owned(), "52".to_owned())]);
-    for (is_dynamic, expected) in [(false, "0"), (true, "52"), (false, "52")] {
-        let retention = BackupRetention { configs: configs.clone(), is_dynamic };
-        model.target.backup_retention = Some(Box::new(retention));
-        model.settle(Open);
-        assert_eq!(model.values(WEEKLY), [expected; 3]);
-    }
+    model.target.backup_retention = Some(configs);
+    model.settle(Open);
+    assert_eq!(model.values(WEEKLY), ["52"; 3]);
     let mut bucket = spec(with_bucket).settings.bucket.unwrap();
     bucket.storage.backup.as_mut().unwrap().weekly_generations = Some(52);
     model.target.bucket = Some(bucket);

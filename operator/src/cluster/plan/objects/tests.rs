@@ -9,7 +9,7 @@ use super::{Conflict, KubeAction, RESTARTED, changes};
 use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, pod, running};
 use crate::cluster::plan::steps_for;
 use crate::cluster::resources::{RACK, build};
-use crate::cluster::spec::{TlsStage, image};
+use crate::cluster::spec::image;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
@@ -221,28 +221,6 @@ fn restarts_outdated_pod_once() {
 }
 
 #[test]
-fn restart_reason_names_tls_migration() {
-    let at = |stage: TlsStage| running(&Target { stage, ..cluster(|_| {}) });
-    let reason = |from: TlsStage, to: TlsStage| {
-        let mut observed = at(to);
-        let set = at(from).stateful_sets["events-brokers"].spec.clone().unwrap();
-        let mut old = pod("events-brokers-0", "older");
-        old.metadata.annotations = set.template.metadata.unwrap().annotations;
-        observed.pods.insert("events-brokers-0".to_owned(), old);
-        match steps(&Target { stage: to, ..cluster(|_| {}) }, &observed).as_slice() {
-            [KubeAction::Restart { why, .. }] => *why,
-            other => panic!("{other:?}"),
-        }
-    };
-    let (there, back) = (
-        reason(TlsStage::Plaintext, TlsStage::TlsOnly),
-        reason(TlsStage::TlsOnly, TlsStage::Plaintext),
-    );
-    assert_eq!(there, "inter-node traffic is switching to mutual TLS");
-    assert_eq!(back, "inter-node traffic is switching back to plaintext");
-}
-
-#[test]
 fn restart_reason_names_operator_upgrade() {
     let reason = |target: &Target, image: &str| {
         let mut observed = running(target);
@@ -251,7 +229,8 @@ fn restart_reason_names_operator_upgrade() {
         set.annotations_mut().insert(image::DEFAULTS.to_owned(), defaults);
         let set = set.spec.clone().unwrap();
         let mut old = pod("events-brokers-0", "older");
-        old.metadata.annotations = set.template.metadata.unwrap().annotations;
+        (old.metadata.annotations, old.spec) =
+            (set.template.metadata.unwrap().annotations, set.template.spec);
         old.spec.as_mut().unwrap().containers[0].image = Some(image.to_owned());
         observed.pods.insert("events-brokers-0".to_owned(), old);
         match steps(target, &observed).as_slice() {

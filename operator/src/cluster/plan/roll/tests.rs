@@ -28,8 +28,7 @@ pub(crate) fn healthy() -> KafkaState {
         defaults: BTreeMap::new(),
         default_quotas: None,
         metadata_levels: None,
-        format_levels: None,
-        extension_levels: None,
+        own_levels: None,
         inherited_quotas: crate::kafka::InheritedQuotas::new(),
         quorum: Quorum {
             leader: Some(1),
@@ -38,7 +37,6 @@ pub(crate) fn healthy() -> KafkaState {
             observers: BTreeMap::new(),
         },
         unregistered_controllers: [].into(),
-        lacks_tls: false,
         accepts_durability_default: false,
         has_static_quorum: false,
     }

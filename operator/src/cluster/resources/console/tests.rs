@@ -2,7 +2,7 @@ use super::*;
 use crate::cluster::fixtures::cluster;
 use crate::cluster::resources::pod_fingerprint;
 use crate::cluster::resources::properties::text;
-use crate::cluster::spec::{TlsStage, check};
+use crate::cluster::spec::check;
 use crate::cluster::target::Target;
 use crate::reason::Reason;
 
@@ -19,11 +19,10 @@ const LISTENERS: &str = "[{name: scram, port: 9093, tls: true, networkPolicy: [s
     principalClaim: sub}}}]";
 
 pub(crate) fn with_console(console: &str) -> Target {
-    let target = cluster(|raw| {
+    cluster(|raw| {
         raw.spec.listeners = serde_yaml::from_str(LISTENERS).unwrap();
         raw.spec.console = serde_yaml::from_str(console).unwrap();
-    });
-    Target { stage: TlsStage::TlsOnly, ..target }
+    })
 }
 
 #[test]

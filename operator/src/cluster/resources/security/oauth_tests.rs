@@ -19,8 +19,7 @@ fn with_oauth(overrides: &Value) -> Target {
         {"name": "sso", "port": 9093, "tls": true, "authentication": sso},
         {"name": "pods", "port": 9094, "tls": true, "authentication": {"type": "service-account"}},
     ]);
-    let target = cluster(|raw| raw.spec.listeners = serde_json::from_value(listeners).unwrap());
-    Target { stage: TlsStage::TlsOnly, ..target }
+    cluster(|raw| raw.spec.listeners = serde_json::from_value(listeners).unwrap())
 }
 
 fn configs(overrides: &Value) -> BTreeMap<String, String> {

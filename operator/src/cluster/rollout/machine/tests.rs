@@ -201,16 +201,12 @@ fn new_cluster_has_no_good_revision_until_it_runs() {
 
 #[test]
 fn stops_without_rollback_if_disabled_or_unsafe() {
-    for cause in
-        ["autoRollback", "TLS", "metadata.version", "format.version", "with the previous image"]
-    {
+    for cause in ["autoRollback", "metadata.version", "with the previous image"] {
         let mut world = edited("relapses");
         world.reach(Soaking);
         match cause {
             "autoRollback" => world.facts.settings.auto_rollback = Some(false),
-            "TLS" => world.facts.needs_tls = true,
             "metadata.version" => world.facts.metadata_version = Some(2),
-            "format.version" => world.facts.format_version = Some(2),
             _ => world.unreadable_by = Some(OLD.to_owned()),
         }
         assert!(world.reach(Failed).report.message.unwrap().contains(cause));
@@ -220,14 +216,6 @@ fn stops_without_rollback_if_disabled_or_unsafe() {
         world.edit("new");
         world.reach(Succeeded);
     }
-}
-
-#[test]
-fn rolls_back_image_that_lacks_format_version() {
-    let mut world = edited("new");
-    world.reach(Soaking);
-    world.facts.format_version = Some(0);
-    assert_eq!(world.reach(RolledBack).failure(), Some(Reason::FormatVersionUnsupported));
 }
 
 #[test]

@@ -90,7 +90,7 @@ impl Run {
             }
             6 => {
                 self.is_mounted = is_on;
-                self.world.start_pod("a", extensions);
+                self.world.start_pod("a", is_on);
             }
             7 => self.finish_cutover(),
             _ => {

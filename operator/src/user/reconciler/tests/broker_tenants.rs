@@ -1,5 +1,6 @@
 //! A limited tenant holds `Create` only while the brokers have its rules.
 
+use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::Extensions;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use rand::rngs::StdRng;
@@ -15,10 +16,9 @@ const NAME: &str = "namespace/shop";
 type Access = (Option<u64>, Vec<String>);
 
 /// A limited tenant whose user asks for `Create`, beside a tenant that was made by hand.
-async fn requesting(extensions: Option<Extensions>) -> World {
+async fn requesting() -> World {
     let mut world = World::new().await;
     world.kafka.state().tenants = Some([("shop".to_owned(), String::new())].into());
-    world.cluster.as_mut().unwrap().spec.extensions = extensions;
     world.tenants.insert("shop", json!({"allowTopicAdmin": true, "limits": {"topics": 5}}));
     world.apply(TENANT, &json!({"acls": [{"topics": ["shop.*"], "operations": ["Create"]}]}));
     world
@@ -47,10 +47,23 @@ async fn settle_with_failures(world: &mut World) {
 }
 
 #[tokio::test]
-async fn writes_nothing_unless_enabled() {
-    let mut world = requesting(None).await;
-    world.settle().await;
-    assert_eq!(state(&world), (false, false));
+async fn first_tenant_raises_level_unless_kafka_must_be_able_to_run() {
+    let cases: [(fn(&mut KafkaCluster), _, _); 4] = [
+        (|_| {}, false, true),
+        (|_| {}, true, false),
+        (|it| it.spec.extensions = Some(Extensions::Disabled), false, false),
+        (|it| it.spec.adoption = Some(Default::default()), false, false),
+    ];
+    for (edit, has_kafka_node, is_enforced) in cases {
+        let mut world = requesting().await;
+        edit(world.cluster.as_mut().unwrap());
+        world.kafka.state().tenants = None;
+        world.kafka.state().has_kafka_node = has_kafka_node;
+        world.settle().await;
+        let tenants = world.kafka.state().tenants.clone();
+        assert_eq!(tenants.map(|it| it.contains_key(NAME)), is_enforced.then_some(true));
+        assert_ne!(world.kafka.account("shop.app").acls.is_empty(), is_enforced);
+    }
 }
 
 #[tokio::test]
@@ -61,7 +74,7 @@ async fn tenant_precedes_and_outlives_its_acls() {
         |world| world.tenants.get_mut("shop").unwrap()["topicPrefixes"] = json!(["other."]),
     ];
     for withdraw in withdrawals {
-        let mut world = requesting(Some(Extensions::Enabled)).await;
+        let mut world = requesting().await;
         settle_with_failures(&mut world).await;
         assert_eq!(state(&world), (true, true));
         withdraw(&mut world);
@@ -72,7 +85,7 @@ async fn tenant_precedes_and_outlives_its_acls() {
 
 #[tokio::test]
 async fn keeps_acls_while_tenants_cannot_be_read() {
-    let mut world = requesting(Some(Extensions::Enabled)).await;
+    let mut world = requesting().await;
     world.settle().await;
     world.restart();
     world.kafka.state().hides_tenants = true;
@@ -87,7 +100,7 @@ async fn limits_cover_acls_during_random_edits_and_outages() {
     let mut granted = 0;
     for seed in 0..8 {
         let mut rng = StdRng::seed_from_u64(seed);
-        let mut world = requesting(Some(Extensions::Enabled)).await;
+        let mut world = requesting().await;
         for round in 0..6 {
             println!("seed {seed}, round {round}");
             let mut expected = (None, Vec::new());

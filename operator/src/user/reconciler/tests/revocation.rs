@@ -160,12 +160,11 @@ async fn tenant_cannot_take_over_or_delete_unmanaged_user() {
 #[tokio::test]
 async fn restored_tenant_takes_over_user_without_ledger() {
     let (mut users, mut owners) = (BTreeMap::new(), BTreeMap::new());
-    // The later API servers have nothing but the manifests.
-    for lacks_owners in [false, false, true] {
+    // The second API server has nothing but the manifests.
+    for _ in 0..2 {
         let mut world = World::new().await;
         world.kafka.state().users = users;
         world.kafka.state().owners = owners;
-        world.kafka.state().lacks_owners = lacks_owners;
         let spec = with_password_from(&world, "shop");
         world.apply(TENANT, &spec);
         world.settle().await;

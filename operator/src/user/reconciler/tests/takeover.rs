@@ -113,8 +113,8 @@ async fn deleting_password_transfers_user() {
         create_by_hand(&world, "shop.app", None);
         world.restart();
         world.settle().await;
-        assert_eq!(stalled(&world, TENANT), None);
-        assert_eq!(world.kafka.account("shop.app").passwords.len(), 1);
+        assert_eq!(stalled(&world, TENANT).is_some(), lacks_owners);
+        assert_eq!(world.kafka.account("shop.app").passwords.is_empty(), lacks_owners);
     }
 }
 

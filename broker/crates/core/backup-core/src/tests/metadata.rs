@@ -5,13 +5,15 @@ use barnabas_metadata::record::{
 };
 use barnabas_metadata::restore::{has_legacy_placement, legacy_placement_record};
 use barnabas_metadata::tenant::Tenant;
-use barnabas_metadata::{Image, extensions_record};
+use barnabas_metadata::{EXTENSIONS_FEATURE, Image, level_record};
 use barnabas_tiering::PartitionId;
 
 use super::{PARTITION, segment, topic};
 use crate::snapshot::{decode_image, encode_metadata, is_same_secret, seal_credentials};
-use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup, Phase, Positions};
-use crate::{Generation, partial_warning, rewind_links, seal_files, unseal_files};
+use crate::{
+    BackupKey, Coverage, Files, Generation, Part, PartEntry, PartitionBackup, Phase, Positions,
+    partial_warning, rewind_links, seal_files, unseal_files,
+};
 
 /// A topic with two partitions in leader epoch 3, a user, and public and secret configs.
 fn image() -> Image {
@@ -107,7 +109,7 @@ fn stores_tenants_and_links_without_key_in_newer_version() {
     let tenant = Tenant::parse("shop", "topics=1").unwrap();
     let link = Link { name: "old".to_owned(), ..Link::default() };
     for (record, version) in [
-        (extensions_record(1), 1),
+        (level_record(EXTENSIONS_FEATURE, 2), 1),
         (link.record(), 2),
         (Link::removal("old"), 1),
         (tenant.record(), 2),
@@ -122,7 +124,8 @@ fn stores_tenants_and_links_without_key_in_newer_version() {
 
 #[test]
 fn stores_group_placement_without_key() {
-    let image = Image::from_records(&[legacy_placement_record()], Provenance::default()).unwrap();
+    let image =
+        Image::from_records(&[legacy_placement_record(true)], Provenance::default()).unwrap();
     let metadata = encode_metadata(&image, &Generation::default()).unwrap();
     assert!(has_legacy_placement(&decode_image(&metadata, None).unwrap()));
 }

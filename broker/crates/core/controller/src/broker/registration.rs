@@ -5,7 +5,7 @@ use barnabas_metadata::record::{
     BrokerEndpoint, BrokerFeature, ControllerEndpoint, ControllerFeature, RegisterBrokerRecord,
     RegisterControllerRecord,
 };
-use barnabas_metadata::{EXTENSIONS_FEATURE, FormatVersion, NodeSoftware};
+use barnabas_metadata::{EXTENSIONS_FEATURE, is_outdated};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse,
@@ -156,26 +156,23 @@ impl Controller {
         self.check_release(request.features.iter().map(|it| (&it.name, it.max_supported_version)))
     }
 
-    /// Rejects releases that cannot read the formats in use, or would not enforce tenants.
+    /// Rejects software that cannot read the formats in use, or would not enforce tenants.
     fn check_release<'a>(
         &self,
-        max_levels: impl Iterator<Item = (&'a String, i16)> + Clone,
+        mut max_levels: impl Iterator<Item = (&'a String, i16)> + Clone,
     ) -> Result<(), ApiError> {
         let level = self.state.extensions_level();
-        let supported = max_levels.clone().find(|(name, _)| *name == EXTENSIONS_FEATURE);
-        if supported.map_or(0, |(_, max)| max) < level {
-            let message =
-                format!("{EXTENSIONS_FEATURE} is {level}: lower it, or upgrade this node");
-            return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
-        }
-        let software = NodeSoftware::of(max_levels.map(|(name, _)| name));
-        let format = self.state.format_version();
-        if software == NodeSoftware::EarlyBarnabas && format > FormatVersion::V0_3 {
-            let (name, level) = (FormatVersion::FEATURE, format.level());
-            let message = format!("{name} is finalized at {level}: run Barnabas 0.4.0 or later");
-            return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
-        }
-        Ok(())
+        // While older brokers serve, no newer one does, and the upgrade can still be undone.
+        let message = if is_outdated(max_levels.clone()) && self.state.outdated_broker().is_none() {
+            "the node runs a release before Barnabas 0.5.0: upgrade through 0.5.0, or stop all \
+             nodes and start them with the new release"
+                .to_owned()
+        } else if max_levels.find(|it| it.0 == EXTENSIONS_FEATURE).map_or(0, |it| it.1) < level {
+            format!("{EXTENSIONS_FEATURE} is {level}: lower it, or run Barnabas on this node")
+        } else {
+            return Ok(());
+        };
+        Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message))
     }
 
     fn check_log_dirs(&self, request: &BrokerRegistrationRequest) -> Result<(), ApiError> {

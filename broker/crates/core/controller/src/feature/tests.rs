@@ -1,4 +1,4 @@
-mod format;
+mod levels;
 
 use barnabas_metadata::feature::{KRAFT_VERSION, METADATA_VERSION};
 use barnabas_metadata::image::ConfigResource;

@@ -6,10 +6,9 @@ use barnabas_metadata::feature::{
     FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, feature,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
-use barnabas_metadata::link::SealForm;
 use barnabas_metadata::record::{ClearElrRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord};
 use barnabas_metadata::{
-    EXTENSIONS_FEATURE, FormatVersion, NodeSoftware, OWN_FEATURES, extensions_record,
+    EXTENSIONS_FEATURE, EXTENSIONS_LEVEL, FORMAT_FEATURE, NodeSoftware, OWN_FEATURES, level_record,
 };
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::update_features::{
@@ -86,11 +85,8 @@ impl Controller {
                 self.check_update(update, version).map_err(|reason| invalid(update, &reason))?;
             if changed && update.feature == KRAFT_VERSION {
                 kraft_version = Some(update.max_version_level);
-            } else if changed && update.feature == FormatVersion::FEATURE {
-                let format = FormatVersion::from_level(update.max_version_level);
-                records.extend(format.map(FormatVersion::record));
-            } else if changed && update.feature == EXTENSIONS_FEATURE {
-                records.push(extensions_record(update.max_version_level));
+            } else if changed && OWN_FEATURES.iter().any(|(name, ..)| update.feature == *name) {
+                records.push(level_record(&update.feature, update.max_version_level));
             } else if changed {
                 let (name, feature_level) = (update.feature.clone(), update.max_version_level);
                 records.push(FeatureLevelRecord { name, feature_level }.into());
@@ -126,12 +122,7 @@ impl Controller {
     ) -> Result<bool, String> {
         let (name, level) = (update.feature.as_str(), update.max_version_level);
         let upgrade_type = upgrade_type(update).ok_or("the upgrade type is unknown")?;
-        let current = match name {
-            KRAFT_VERSION => self.config.quorum.kraft_version,
-            FormatVersion::FEATURE => self.state.format_version().level(),
-            EXTENSIONS_FEATURE => self.state.extensions_level(),
-            _ => self.state.features.level(name),
-        };
+        let current = self.level(name);
         if level < 0 {
             return Err("the level must be at least 0".to_owned());
         }
@@ -142,23 +133,22 @@ impl Controller {
             let has_copies = !self.state.links.is_empty();
             if has_copies && level < current && upgrade_type != UpgradeType::UnsafeDowngrade {
                 return Err(format!(
-                    "on topics that a link has copied, older nodes can drop the records of \
+                    "on topics that a link has copied, Apache Kafka can drop the records of \
                      producers that predate the cut-over, even if you raise the level again. \
                      Restart those producers, transactional ones with a new transactional.id, \
                      then run `barnabas feature downgrade --unsafe {name}=0`"
                 ));
             }
+        } else if name == EXTENSIONS_FEATURE && level < EXTENSIONS_LEVEL {
+            return Err(format!(
+                "use level {EXTENSIONS_LEVEL}. To return to Barnabas 0.4.0, go back to 0.5.0 first"
+            ));
+        } else if level > current {
+            self.check_raise(name, level)?;
         } else {
             self.check_supported(name, level)?;
         }
-        if name == EXTENSIONS_FEATURE && (1..current).contains(&level) {
-            self.check_seals_readable(level)?;
-            self.check_copies_verified(level)?;
-        }
-        if level > current && name == FormatVersion::FEATURE {
-            self.check_format_upgrade()?;
-        }
-        if level < current && name == FormatVersion::FEATURE {
+        if level < current && name == FORMAT_FEATURE {
             return Err("it cannot be downgraded, because data may use the new formats".to_owned());
         }
         if level < current && upgrade_type == UpgradeType::Upgrade {
@@ -187,18 +177,25 @@ impl Controller {
         Ok(level != current)
     }
 
-    fn check_seals_readable(&self, level: i16) -> Result<(), String> {
-        let unreadable = self.state.links.topics().filter(|it| it.seal != SealForm::Record);
-        let topics = unreadable.filter_map(|it| self.state.topics.by_id(it.topic_id));
-        let names: Vec<&str> = topics.take(NAMES_MAX).map(|it| &*it.name).collect();
-        if names.is_empty() || SealForm::at_level(level) == SealForm::Epoch {
-            return Ok(());
+    /// The finalized level of any feature.
+    pub(crate) fn level(&self, name: &str) -> i16 {
+        match name {
+            KRAFT_VERSION => self.config.quorum.kraft_version,
+            FORMAT_FEATURE => self.state.format_level(),
+            EXTENSIONS_FEATURE => self.state.extensions_level(),
+            _ => self.state.features.level(name),
         }
-        Err(format!(
-            "Barnabas 0.4.0 would misread the cut-over of these topics, so first delete them or \
-             lower the level to 0: {}",
-            names.join(", ")
-        ))
+    }
+
+    pub(crate) fn check_raise(&self, name: &str, level: i16) -> Result<(), String> {
+        self.check_supported(name, level)?;
+        // Stale Kafka registrations count from then on, and must not stop a feature that is in use.
+        if name == FORMAT_FEATURE && self.state.kafka_conflict(Some(self.layers())).is_some() {
+            let nodes = self.state.kafka_nodes(&self.config.quorum.voters);
+            let feature = "this level with tiered, validated or restored topics";
+            nodes.check(feature).map_err(|error| error.to_string())?;
+        }
+        Ok(())
     }
 
     fn check_extensions_unused(&self) -> Result<(), String> {
@@ -225,7 +222,7 @@ impl Controller {
         let check = |node: &str, software: NodeSoftware, range: Option<(i16, i16)>| {
             let (min, max) = range.unwrap_or((0, 0));
             // Kafka reads the records of every format version, and no bucket.
-            let is_exempt = name == FormatVersion::FEATURE && software == NodeSoftware::Kafka;
+            let is_exempt = name == FORMAT_FEATURE && software == NodeSoftware::Kafka;
             if is_exempt || (min..=max).contains(&level) {
                 return Ok(());
             }

@@ -1,5 +1,5 @@
-use barnabas_metadata::extensions_record;
 use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::level_record;
 use barnabas_metadata::link::{
     CopyGaps, Cutover, DesiredState, NewTopic, Reason, Selection, TopicChange, TopicStep,
 };
@@ -18,7 +18,7 @@ impl Cluster {
     pub(crate) fn with_copy() -> Self {
         let mut cluster = Self::new(3);
         assert_eq!(cluster.put("old", "*", DesiredState::Paused), ErrorCode::UNSUPPORTED_VERSION);
-        cluster.controller.apply(&[extensions_record(1)]).unwrap();
+        cluster.controller.apply(&[level_record(EXTENSIONS_FEATURE, 2)]).unwrap();
         cluster.connect_link("old", "*");
         assert_eq!(cluster.step_topic("old", "t", add("t", 1)), None);
         cluster
@@ -297,16 +297,14 @@ fn takeover_does_not_revive_mark_of_copy_that_has_caught_up() {
 }
 
 #[test]
-fn unverified_copy_blocks_promotion_and_rollback() {
+fn unverified_copy_blocks_promotion() {
     let mut cluster = Cluster::with_copy();
     let gaps = CopyGaps { may_miss_removals: true, ..CopyGaps::default() };
     cluster.step_topic("old", "t", TopicStep::CaughtUp { at_ms: 9, gaps });
     cluster.put("old", "*", DesiredState::Promoted);
     assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
-    assert!(cluster.controller.check_copies_verified(1).is_err());
     let mut link = Link::clone(cluster.controller.state.links.get("old").unwrap());
     link.definition.approvals.push("t:compaction=verified".to_owned());
     cluster.controller.apply(&[link.record()]).unwrap();
-    assert_eq!(cluster.controller.check_copies_verified(1), Ok(()));
     assert!(cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
 }

@@ -107,10 +107,13 @@ impl Controller {
                 let subject = topic.name.to_string();
                 linked.fault.get_or_insert(Problem { reason: fault.reason, subject, message });
             }
+            (TopicStep::Seal, Mirroring) if self.state.outdated_broker().is_some() => {
+                return Err(invalid("brokers before Barnabas 0.5.0 would misread it".to_owned()));
+            }
             (TopicStep::Seal, Mirroring) if is_stopping => {
                 // Logs that were backed up during a cut-over may have its seal.
                 if linked.fault.as_ref().is_none_or(|it| it.reason != Reason::Restored) {
-                    linked.seal = SealForm::at_level(self.state.extensions_level());
+                    linked.seal = SealForm::Epoch;
                 }
                 linked.access = Sealing;
             }

@@ -8,7 +8,7 @@ use barnabas_metadata::link::{
 };
 use barnabas_metadata::reserved::RESTORED_LINK;
 use barnabas_metadata::restore::LEADER_EPOCH_GAP;
-use barnabas_metadata::{Image, MetadataRecord};
+use barnabas_metadata::{EXTENSIONS_LEVEL, Image, MetadataRecord};
 use barnabas_wire::Uuid;
 
 use super::{RestoredCluster, RestoredTopic};
@@ -58,8 +58,9 @@ pub(super) fn seal_of_copy(
     topic: &RestoredTopic,
     topic_id: Uuid,
 ) -> (i32, Vec<MetadataRecord>) {
-    let seal = SealForm::at_level(state.extensions_level());
-    let Some(ends) = topic.copy_ends.as_ref().filter(|_| seal == SealForm::Epoch) else {
+    // Only the level keeps out the brokers that would not see a seal without a record.
+    let is_locked = state.extensions_level() == EXTENSIONS_LEVEL;
+    let Some(ends) = topic.copy_ends.as_ref().filter(|_| is_locked) else {
         return (0, Vec::new());
     };
     let last_epoch = topic.leader_epochs.iter().copied().fold(0, i32::max);
@@ -68,7 +69,7 @@ pub(super) fn seal_of_copy(
         link: RESTORED_LINK.to_owned(),
         access: TopicAccess::Released,
         epoch_floor: last_epoch.saturating_add(LEADER_EPOCH_GAP),
-        seal,
+        seal: SealForm::Epoch,
         ..LinkedTopic::default()
     };
     let cutover = |(partition, &offset)| Cutover { partition, offset, ..Cutover::default() };

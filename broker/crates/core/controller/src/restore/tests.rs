@@ -1,4 +1,5 @@
 use barnabas_metadata::image::{ConfigResource, NO_LEADER};
+use barnabas_metadata::level_record;
 use barnabas_metadata::link::{CutoverKind, DesiredState, LinkStep, TopicAccess, TopicStep};
 use barnabas_metadata::record::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, EntityData,
@@ -10,7 +11,6 @@ use barnabas_metadata::restore::{
     offset_retention_start_ms,
 };
 use barnabas_metadata::tenant::Tenant;
-use barnabas_metadata::{FormatVersion, extensions_record};
 use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, RequestPartitionData, RequestTopicData,
 };
@@ -339,7 +339,7 @@ fn backup_with_tenant() -> RestoredCluster {
     let saved = backup(2);
     let tenant = Tenant::parse("shop", "topicPrefix=t\npartitions=1\nbrokers=7").unwrap();
     let mut all = saved.image.records();
-    all.extend([extensions_record(1), tenant.record()]);
+    all.extend([level_record(EXTENSIONS_FEATURE, 2), tenant.record()]);
     all.extend(saved.image.owner_records(&[("app", Some("shop"))].into()));
     RestoredCluster { image: Image::from_records(&all, Default::default()).unwrap(), ..saved }
 }
@@ -368,24 +368,20 @@ fn waits_until_every_node_supports_tenants() {
 }
 
 #[test]
-fn stores_progress_under_numeric_names_unless_rollback_is_possible() {
-    for (format, is_numeric) in [(FormatVersion::V0_3, false), (FormatVersion::V0_4, true)] {
-        let (mut cluster, mut saved) = (with_source(Cluster::new(2)), backup(1));
-        let all = [saved.image.records(), vec![legacy_placement_record()]].concat();
-        saved.image = Image::from_records(&all, Default::default()).unwrap();
-        cluster.controller.apply(&[format.record()]).unwrap();
-        restore_all(&mut cluster, saved);
-        cluster.controller.apply(&[FormatVersion::V0_4.record()]).unwrap();
-        let epoch = cluster.partition("t").leader_epoch;
-        report_loaded(&mut cluster, 0, epoch);
-        send(&mut cluster, RestoreRequest::Advance(RestorePhase::Independent)).unwrap();
-        assert_eq!(phase(&cluster), RestorePhase::Independent);
-        let state = cluster.controller.state();
-        assert!(has_legacy_placement(state));
-        let stored = state.configs.iter().filter(|(it, _)| is_restore_resource(&it.name));
-        let names: Vec<bool> = stored.map(|(it, _)| it.name.parse::<i32>().is_ok()).collect();
-        assert_eq!(names, [is_numeric; 3]);
-    }
+fn stores_progress_under_numeric_names() {
+    let (mut cluster, mut saved) = (with_source(Cluster::new(2)), backup(1));
+    let all = [saved.image.records(), vec![legacy_placement_record(true)]].concat();
+    saved.image = Image::from_records(&all, Default::default()).unwrap();
+    restore_all(&mut cluster, saved);
+    let epoch = cluster.partition("t").leader_epoch;
+    report_loaded(&mut cluster, 0, epoch);
+    send(&mut cluster, RestoreRequest::Advance(RestorePhase::Independent)).unwrap();
+    assert_eq!(phase(&cluster), RestorePhase::Independent);
+    let state = cluster.controller.state();
+    assert!(has_legacy_placement(state));
+    let stored = state.configs.iter().filter(|(it, _)| is_restore_resource(&it.name));
+    let names: Vec<bool> = stored.map(|(it, _)| it.name.parse::<i32>().is_ok()).collect();
+    assert_eq!(names, [true; 3]);
 }
 
 fn restore_with_link(old: &Cluster, topic: &str) -> Cluster {
@@ -402,7 +398,7 @@ fn restore_with_link(old: &Cluster, topic: &str) -> Cluster {
 fn restored_copy_is_sealed_by_its_epoch_from_level_2() {
     for (level, expected) in [(1, None), (2, Some(10_009))] {
         let mut cluster = Cluster::new(1);
-        cluster.controller.apply(&[extensions_record(level)]).unwrap();
+        cluster.controller.apply(&[level_record(EXTENSIONS_FEATURE, level)]).unwrap();
         let (leader_epochs, copy_ends) = (vec![5, 9], Some(vec![3, 4]));
         let topic = RestoredTopic { leader_epochs, copy_ends, ..saved_topic(2) };
         let request = RestoreRequest::Topic { topic, generation: 4, validate_only: false };

@@ -1,4 +1,4 @@
-use barnabas_metadata::extensions_record;
+use barnabas_metadata::level_record;
 use barnabas_metadata::reserved::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::api::incremental_alter_configs::{
     AlterableConfig, IncrementalAlterConfigsRequest,
@@ -36,7 +36,7 @@ fn alter(cluster: &mut Cluster, resources: Vec<AlterConfigsResource>) -> Vec<Err
 fn changes_tenants_conditionally_and_idempotently() {
     let mut cluster = Cluster::new(1);
     assert_eq!(alter(&mut cluster, vec![empty_tenant("shop")]), [ErrorCode::UNSUPPORTED_VERSION]);
-    cluster.controller.apply(&[extensions_record(1)]).unwrap();
+    cluster.controller.apply(&[level_record(EXTENSIONS_FEATURE, 2)]).unwrap();
     let (one, two) = (Some("topics=1"), Some("topics=2"));
     for (expected, new, code, stored) in [
         (None, Some("principal=alice"), ErrorCode::INVALID_CONFIG, None),
@@ -59,7 +59,7 @@ fn changes_tenants_conditionally_and_idempotently() {
 #[test]
 fn limits_tenants_within_one_request() {
     let mut cluster = Cluster::new(1);
-    cluster.controller.apply(&[extensions_record(1)]).unwrap();
+    cluster.controller.apply(&[level_record(EXTENSIONS_FEATURE, 2)]).unwrap();
     alter(&mut cluster, (1..TENANTS_MAX).map(|n| empty_tenant(&n.to_string())).collect());
     let codes = alter(&mut cluster, vec![empty_tenant("a"), empty_tenant("b")]);
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::POLICY_VIOLATION]);

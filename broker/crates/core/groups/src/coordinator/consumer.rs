@@ -401,9 +401,10 @@ impl Coordinator {
 
     /// Encodes the records of a group. Fails if any is too large for the log.
     fn encode(&self, name: &str, records: &[ConsumerRecord]) -> Result<Vec<Record>, GroupError> {
-        let encode =
-            if self.cluster.allows_rollback() { record::consumer_v0_3 } else { record::consumer };
-        records.iter().map(|record| self.check_record_size(encode(name, record))).collect()
+        records
+            .iter()
+            .map(|record| self.check_record_size(record::consumer(name, record)))
+            .collect()
     }
 
     /// Returns the record if it is within the log's size limit.

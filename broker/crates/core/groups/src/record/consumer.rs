@@ -91,27 +91,19 @@ pub(super) fn decode(
 
 /// Encodes a consumer group record as Kafka does.
 pub(crate) fn consumer(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
-    let mut encoded = consumer_v0_3(group, record)?;
-    if let ConsumerRecord::Member(_, Some(member)) = record
-        && member.classic_member_metadata.is_none()
-    {
-        // The last byte is the count of tagged fields, which is 0.
-        encoded.value = encoded
-            .value
-            .map(|value| Bytes::from([&value[..value.len() - 1], NULL_CLASSIC_MEMBER].concat()));
-    }
-    Ok(encoded)
-}
-
-/// Encodes a consumer group record without the explicit null that Barnabas 0.3.0 cannot read.
-pub(crate) fn consumer_v0_3(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
     match record {
         ConsumerRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
         ConsumerRecord::TopicMetadata(_) => {
             encode_group_record::<GroupEpoch>(TOPIC_METADATA, group, None)
         }
         ConsumerRecord::Member(member, value) => {
-            encode_part_record(MEMBER, group, member, value.as_ref())
+            let mut encoded = encode_part_record(MEMBER, group, member, value.as_ref())?;
+            if value.as_ref().is_some_and(|it| it.classic_member_metadata.is_none()) {
+                // The last byte is the count of tagged fields, which is 0.
+                let tag = |it: Bytes| [&it[..it.len() - 1], NULL_CLASSIC_MEMBER].concat().into();
+                encoded.value = encoded.value.map(tag);
+            }
+            Ok(encoded)
         }
         ConsumerRecord::TargetEpoch(value) => {
             encode_group_record(TARGET_EPOCH, group, value.as_ref())

@@ -64,7 +64,7 @@ pub struct Planner {
     /// When and why each topic's last change was rejected.
     rejected: BTreeMap<String, (i64, Problem)>,
     synced_at_ms: Option<i64>,
-    /// The offsets' time in the last [`LinkStep::Synced`]. Release 0.4.0 does not store it.
+    /// The offsets' time in the last [`LinkStep::Synced`].
     sent_offsets_at_ms: Option<i64>,
     late_writes: LateWrites,
 }

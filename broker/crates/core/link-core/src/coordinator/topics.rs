@@ -107,7 +107,6 @@ pub(super) fn following_steps(
     let desired = source_configs
         .and_then(|source| configs::desired(round, copy.name, source, Some(current), problems));
     steps.extend(desired.filter(|desired| desired != current).map(TopicStep::Configure));
-    // Comes last, because a controller of release 0.4.0 never stores it.
     if is_marked && gaps != copy.linked.gaps {
         steps.push(TopicStep::CaughtUp { at_ms: 0, gaps });
     }

@@ -71,6 +71,13 @@ impl ControllerImage {
 }
 
 impl ClusterImage {
+    /// Whether this software has registered a broker or a controller, even one that is gone.
+    #[must_use]
+    pub fn has_node_of(&self, software: NodeSoftware) -> bool {
+        self.brokers().any(|it| it.software() == software)
+            || self.controllers().any(|it| it.software() == software)
+    }
+
     /// A registered broker.
     #[must_use]
     pub fn broker(&self, id: i32) -> Option<&Arc<BrokerImage>> {

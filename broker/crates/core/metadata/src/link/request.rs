@@ -1,4 +1,4 @@
-//! The requests that change links in the controller. A controller of release 0.4.0 ignores unknown
+//! The requests that change links in the controller. A controller of release 0.5.0 ignores unknown
 //! fields, but rejects a whole request with an unknown step.
 
 use std::collections::BTreeMap;

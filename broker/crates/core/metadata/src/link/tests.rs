@@ -134,7 +134,7 @@ fn reads_messages_of_release_0_4_0() {
     without(&GroupOffsets::default(), &["isGone"]);
     serde_json::from_str::<TopicStep>(r#"{"caughtUp":{"atMs":1}}"#).unwrap();
     serde_json::from_str::<LinkStep>(r#"{"synced":{"atMs":1}}"#).unwrap();
-    assert_eq!(Reason::ALL.len(), 26, "0.4.0 cannot parse a status or report with a new reason");
+    assert_eq!(Reason::ALL.len(), 26, "0.5.0 cannot parse a status or report with a new reason");
 }
 
 #[test]

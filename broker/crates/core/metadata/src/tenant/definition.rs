@@ -29,7 +29,6 @@ impl Tenant {
             connect_topics,
             delegated,
         } = &self.policy;
-        // Options come first, so that they keep their place when release 0.4.0 adds a principal.
         let options = self.options.iter().map(|it| format!("{TENANT_OPTION_PREFIX}{}", it.key()));
         let mut lines: Vec<String> = options.collect();
         lines.extend(self.principals.iter().map(|it| format!("principal={it}")));
@@ -149,7 +148,7 @@ mod tests {
         assert_eq!(Tenant::parse("shop", full).unwrap().policy.configs, Some(Vec::new()));
     }
 
-    /// Release 0.4.0 accepts and keeps only what is valid as a principal.
+    /// Release 0.5.0 accepts and keeps only what is valid as a principal.
     #[test]
     fn stores_options_as_principals() {
         let tenant =

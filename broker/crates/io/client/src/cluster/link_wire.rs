@@ -60,7 +60,7 @@ pub enum LinkCall {
         groups: Vec<GroupOffsets>,
     },
     /// Between brokers: returns the receiver's groups whose copied offsets would change if the
-    /// source no longer had the group. Release 0.4.0 rejects the call.
+    /// source no longer had the group.
     ExpirableGroups {
         /// The link.
         name: String,

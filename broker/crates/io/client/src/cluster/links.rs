@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_metadata::EXTENSIONS_LEVEL;
 use barnabas_metadata::link::{
     Link, LinkDefinition, LinkRequest, LinkStatus, LinkedTopic, validate_name,
 };
@@ -38,7 +39,7 @@ impl Client {
                 let resource = format!("link {name}");
                 Rejection { resource, code: ErrorCode::INVALID_CONFIG, message }
             })?;
-            self.enable_extensions().await?;
+            self.set_extensions_level(EXTENSIONS_LEVEL).await?;
         }
         self.store_link(name, definition, expected).await
     }

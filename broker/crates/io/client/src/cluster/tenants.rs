@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_metadata::reserved::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_metadata::tenant::{DEFINITION_KEY, EXPECTED_KEY, Tenant, UserOwner};
-use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LATEST};
+use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL};
 use barnabas_wire::ErrorCode;
 
 use super::admin::{alter_request, describe_request};
@@ -36,7 +36,7 @@ impl Client {
             Err(error) => return Err(error),
         }
         if self.extensions_level().await? == Some(0) {
-            self.enable_extensions().await?;
+            self.set_extensions_level(EXTENSIONS_LEVEL).await?;
         }
         let values = [(EXPECTED_KEY, None), (DEFINITION_KEY, Some(&*definition))];
         self.alter_entries(TENANT_RESOURCE, name, &values).await
@@ -60,17 +60,6 @@ impl Client {
         let is_known = response.supported_features.iter().any(|it| it.name == EXTENSIONS_FEATURE);
         let finalized = response.finalized_features.iter().find(|it| it.name == EXTENSIONS_FEATURE);
         Ok(finalized.map(|it| it.max_version_level).or(is_known.then_some(0)))
-    }
-
-    /// Raises [`EXTENSIONS_FEATURE`] from 0 to the highest level that all nodes support.
-    pub(super) async fn enable_extensions(&self) -> Result<()> {
-        for level in (2..=EXTENSIONS_LATEST).rev() {
-            match self.set_extensions_level(level).await {
-                Err(error) if error.code() == Some(ErrorCode::INVALID_UPDATE_VERSION) => {}
-                result => return result,
-            }
-        }
-        self.set_extensions_level(1).await
     }
 
     /// Raises [`EXTENSIONS_FEATURE`], or lowers it to 0.
@@ -131,13 +120,13 @@ fn check(resource_type: i8, name: &str, code: ErrorCode, message: Option<String>
     check_extension(&resource, code, message)
 }
 
-/// Checks the result for a config resource type that Apache Kafka and earlier releases lack.
+/// Checks the result for a config resource type that Apache Kafka lacks.
 pub(super) fn check_extension(
     resource: &str,
     code: ErrorCode,
     message: Option<String>,
 ) -> Result<()> {
-    let unsupported = "every broker and controller must run Barnabas 0.4.0 or later";
+    let unsupported = "every broker and controller must run Barnabas";
     let message = (code == ErrorCode::INVALID_REQUEST).then(|| unsupported.to_owned()).or(message);
     Ok(Rejection::check(resource, code, message)?)
 }

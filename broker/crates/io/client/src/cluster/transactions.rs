@@ -45,7 +45,7 @@ impl Client {
             let (code, message) = match response.error_code {
                 // Brokers that lack the resource type authorize it against the cluster.
                 ErrorCode::INVALID_REQUEST | ErrorCode::CLUSTER_AUTHORIZATION_FAILED => {
-                    let message = "only Barnabas after 0.4.0 can delete transactional ids";
+                    let message = "only Barnabas can delete transactional ids";
                     (ErrorCode::UNSUPPORTED_VERSION, Some(message.to_owned()))
                 }
                 code => (code, response.error_message.clone()),

@@ -19,7 +19,7 @@ const KEY_BYTES_MIN: usize = 32;
 /// Browsers drop a cookie of more than 4,096 bytes.
 pub(super) const CHUNK_BYTES: usize = 3900;
 /// More JSON than this exceeds two chunks, and so the 8 KiB that nginx allows a header by default.
-/// It is compressed, which brokers up to 0.4.0 cannot read.
+/// It is compressed.
 pub(super) const PLAIN_BYTES_MAX: usize = 5_800;
 /// Precedes compressed JSON.
 const COMPRESSED: u8 = 0;

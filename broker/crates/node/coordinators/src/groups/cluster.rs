@@ -7,7 +7,7 @@ use barnabas_groups::{Cluster, GROUPS_MAX, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
 use barnabas_metadata::restore::offset_retention_start_ms;
 use barnabas_metadata::usage::{Meter, Occupancy};
-use barnabas_metadata::{FormatVersion, Image, LiveConfig};
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::UsageLimits;
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
@@ -141,10 +141,6 @@ impl Cluster for View {
         self.image.topics.by_id(id).map(|topic| group_topic(topic))
     }
 
-    fn allows_rollback(&self) -> bool {
-        self.image.format_version() < FormatVersion::V0_4
-    }
-
     fn link_of(&self, topic: Uuid) -> Option<&str> {
         let linked = self.image.links.topic(topic)?;
         linked.is_read_only().then_some(linked.link.as_str())
@@ -231,15 +227,6 @@ mod tests {
 
     fn start() -> (CurrentCluster, Arc<Image>) {
         (CurrentCluster::new(1, &LiveConfig::default(), Arc::default()), Arc::default())
-    }
-
-    #[test]
-    fn format_version_ends_rollback() {
-        let (current, mut image) = start();
-        for (version, expected) in [(FormatVersion::V0_3, true), (FormatVersion::V0_4, false)] {
-            let cluster = publish(&current, &mut image, vec![version.record()]);
-            assert_eq!(cluster.allows_rollback(), expected);
-        }
     }
 
     #[test]

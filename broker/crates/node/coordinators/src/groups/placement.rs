@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use barnabas_groups::{Placement, PlacementEvidence};
 use barnabas_metadata::Image;
+use barnabas_metadata::group_hashing::{ABSOLUTE, MASKED};
+use barnabas_metadata::restore::has_legacy_placement;
 use barnabas_partitions::Replica;
 
-use super::topic::cluster_placement;
 use super::{GroupCoordinator, OFFSETS_TOPIC};
 use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 
@@ -16,24 +17,23 @@ use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 const INITIAL_SCAN: i64 = 1_000;
 
 impl GroupCoordinator {
-    /// Whether the cluster of `image` places groups like release 0.1.0.
-    #[must_use]
-    pub fn uses_legacy_placement(image: &Image) -> bool {
-        cluster_placement(image) == Placement::Masked
-    }
-
-    /// The [`Placement::FEATURE`] level inferred from the local logs. Without evidence, keeps the
-    /// legacy scheme if the cluster uses it, since other brokers may hold affected groups.
+    /// The hashing to register, or 0. Scans the local logs only while no decision is stored.
+    /// Without evidence, follows the cluster, since other brokers may hold affected groups.
     pub async fn placement_level(&self, image: &Image) -> i16 {
+        if let Some(decided) = image.decided_hashing() {
+            return if decided == MASKED { MASKED } else { 0 };
+        }
         let Some(topic) = image.topics.by_name(OFFSETS_TOPIC) else { return 0 };
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-        let mut evidence = PlacementEvidence::default();
-        for number in topic.partitions.keys() {
+        let (mut evidence, mut is_complete) = (PlacementEvidence::default(), true);
+        for (number, partition) in &topic.partitions {
             let Some(replica) = self.partitions.by_name(image, OFFSETS_TOPIC, *number) else {
+                is_complete &= !partition.replicas.contains(&self.partitions.node_id());
                 continue;
             };
             let (dir, buffer_bytes) = (replica.dir(), self.settings.log.load_buffer_bytes);
             let scanned = dir.threads.run(move || scan(&replica, partitions, buffer_bytes)).await;
+            is_complete &= matches!(scanned, Ok(Ok(_)));
             match scanned {
                 Ok(Ok(log_evidence)) => evidence.merge(log_evidence),
                 Ok(Err(error)) => {
@@ -44,11 +44,13 @@ impl GroupCoordinator {
                 }
             }
         }
-        let agreed = cluster_placement(image);
-        if evidence.is_empty() && agreed == Placement::Masked {
-            return agreed.level();
+        match evidence.placement() {
+            Some(Placement::Masked) => MASKED,
+            Some(Placement::Absolute) => ABSOLUTE,
+            None if has_legacy_placement(image) => 0,
+            None if is_complete || image.group_hashing() == MASKED => image.group_hashing(),
+            None => 0,
         }
-        evidence.level()
     }
 }
 
@@ -61,7 +63,7 @@ fn scan(
     let mut evidence = PlacementEvidence::default();
     let (start, mut end) = (replica.log.start_offset(), replica.log.end_offset());
     let mut width = INITIAL_SCAN;
-    while evidence.is_empty() && end > start {
+    while evidence.placement().is_none() && end > start {
         let from = end.saturating_sub(width).max(start);
         scan_range(replica, from..end, partitions, buffer_bytes, &mut evidence)?;
         (end, width) = (from, width.saturating_mul(4));

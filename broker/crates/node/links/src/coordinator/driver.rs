@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use barnabas_client::cluster::Client;
 use barnabas_link_core::coordinator::{Observation, Plan, Planner, Query, Round, problem};
+use barnabas_metadata::Image;
 use barnabas_metadata::link::{
     BrokerReport, GroupOffsets, Link, LinkPhase, LinkRequest, LinkState, LinkStep, Problem, Reason,
     TopicChange, TopicStep,
 };
-use barnabas_metadata::{EXTENSIONS_LINKS_V2, Image};
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
@@ -102,9 +102,7 @@ impl Driver<'_> {
                 break;
             }
         }
-        // A group coordinator of 0.4.0 would not stop the retention period if the group returns.
-        let may_expire = self.context.image.load().extensions_level() >= EXTENSIONS_LINKS_V2;
-        if may_expire && link.state() == LinkState::Mirroring {
+        if link.state() == LinkState::Mirroring {
             self.expire_offsets(link, gone).await;
         }
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_link_core::copy::Progress;
+use barnabas_metadata::Image;
 use barnabas_metadata::link::{Link, LinkedTopic, TopicAccess};
-use barnabas_metadata::{EXTENSIONS_LINKS_V2, Image};
 use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Unpoisoned;
 
@@ -25,8 +25,6 @@ pub(super) struct LedPartition {
     pub(super) is_fetched: bool,
     pub(super) follows_log_start: bool,
     pub(super) is_first_copy: bool,
-    /// Whether every node keeps the gaps of this first copy. It may then go past missed tombstones.
-    pub(super) stores_gaps: bool,
     progress: Arc<Mutex<Progress>>,
 }
 
@@ -43,7 +41,6 @@ impl Plan {
                 && link.definition.selects_topic(&topic.name);
             let follows_log_start = is_fetched && link.definition.follows_log_start(&topic.name);
             let is_first_copy = link.is_first_copy(linked);
-            let stores_gaps = is_first_copy && image.extensions_level() >= EXTENSIONS_LINKS_V2;
             for (index, partition) in topic.partitions.iter().filter(|it| it.1.leader == node_id) {
                 let key = PartitionKey { topic: topic.id, partition: *index };
                 let leader_epoch = partition.leader_epoch;
@@ -60,7 +57,6 @@ impl Plan {
                     is_fetched,
                     follows_log_start,
                     is_first_copy,
-                    stores_gaps,
                     progress,
                 };
                 partitions.insert(key, Arc::new(led));

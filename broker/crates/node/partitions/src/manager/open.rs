@@ -42,8 +42,6 @@ pub(super) struct Opening {
     pub(super) settings: Arc<Settings>,
     /// The metadata marks the log in that directory as unavailable.
     pub(super) is_unavailable: bool,
-    /// Reporting the log as unavailable would cost it its place in the ELR.
-    pub(super) withholds_report: bool,
     /// This broker is unfenced and not shutting down.
     pub(super) is_active: bool,
 }
@@ -293,12 +291,6 @@ impl Partitions {
         if !self.is_own_dir(assigned) {
             // The replica is offline already, and a report from older metadata would hide why.
             self.assignments.withdraw_unavailable(&opening.key, assigned);
-        } else if opening.withholds_report {
-            // Changes of controllers and fencing do not trigger an open.
-            self.unopened.record_failed(opening.key);
-            if !opening.is_unavailable && self.unopened.take_reported(&opening.key) {
-                self.assignments.enqueue(opening.key, assigned);
-            }
         } else if !opening.is_unavailable && self.assigns_directories() {
             self.unopened.record_reported(opening.key);
             let directory = if assigned.is_reserved_dir() { chosen } else { assigned };

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::image::{ConfigResource, PartitionImage, is_always_durable};
+use barnabas_metadata::image::{ConfigResource, is_always_durable};
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::restore::suspends_retention;
-use barnabas_metadata::{FormatVersion, Image, LiveConfig, NodeSoftware};
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_runtime::machine;
 
 use crate::{LinkSettings, PartitionKey, Settings};
@@ -25,24 +25,6 @@ impl<'a> Resolver<'a> {
     /// Whether a broker is registered, unfenced and not shutting down.
     pub(super) fn is_active(&self, broker: i32) -> bool {
         self.image.cluster.broker(broker).is_some_and(|broker| broker.is_active())
-    }
-
-    /// Whether broker `me` must not report its log as unavailable. A controller of 0.3.0 removes
-    /// such a replica from the ELR, so it is told only if another replica has to take over, and
-    /// only if the image `is_current`.
-    pub(super) fn withholds_report(
-        &self,
-        partition: &PartitionImage,
-        me: i32,
-        is_current: bool,
-    ) -> bool {
-        let mut controllers = self.image.cluster.controllers();
-        let has_early_controller =
-            controllers.any(|it| it.software() == NodeSoftware::EarlyBarnabas);
-        let has_successor = partition.isr.len() > 1
-            || (partition.leader == me && partition.elr.iter().any(|id| self.is_active(*id)));
-        let blocks_others = is_current && partition.isr.contains(&me) && has_successor;
-        has_early_controller && !blocks_others && self.image.format_version() == FormatVersion::V0_3
     }
 
     /// Also `None` for a partition that was added after its topic was released.

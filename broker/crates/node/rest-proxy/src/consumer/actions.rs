@@ -85,14 +85,7 @@ async fn poll(ctx: Context<'_>, instance: &Instance) -> Result<ApiResponse> {
 fn confirm(ctx: Context<'_>, instance: &Instance) -> Result<()> {
     let receipt: Receipt = ctx.request.json()?;
     let records = receipt.records as u64;
-    // A 0.3.0 broker does not report whether it wrote the response.
-    let reports: Option<bool> = ctx.request.parameters()?.parse("reports")?;
-    let is_current = if reports == Some(true) {
-        instance.start_write(receipt)
-    } else {
-        instance.positions().confirm(receipt)
-    };
-    if !is_current {
+    if !instance.start_write(receipt) {
         return Err(ApiError::new(ILLEGAL_STATE, "The positions changed during the poll."));
     }
     ctx.services.metrics.consumed_records.inc_by(records);

@@ -115,7 +115,7 @@ impl Positions {
     }
 
     /// Applies a poll, unless a seek, a rebalance or another poll came first.
-    pub(super) fn confirm(&mut self, receipt: Receipt) -> bool {
+    fn confirm(&mut self, receipt: Receipt) -> bool {
         let is_current = receipt.version == self.version && self.unwritten.is_none();
         if is_current {
             self.is_processing |= receipt.records > 0;

@@ -159,6 +159,7 @@ impl<'a> Router<'a> {
             return Ok(empty(response));
         }
         self.ctx.request.reserve(response.body.len())?;
+        // Release 0.5.0 needs `reports`.
         let target = format!(
             "{}/{DELIVERY}?reports=true&owner={}",
             self.path,
@@ -203,8 +204,7 @@ impl<'a> Router<'a> {
                     ?principal,
                     ?group,
                     ?name,
-                    "a REST poll was cut off, and its instance was not notified; if that is on a \
-                     0.3.0 broker, seek to the last processed offsets"
+                    "a REST poll was cut off, and its instance was not notified"
                 );
             }
         });

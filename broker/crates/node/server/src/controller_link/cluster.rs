@@ -382,7 +382,7 @@ impl ControllerLink for ClusterController {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata::FormatVersion;
+    use barnabas_metadata::FORMAT_FEATURE;
     use barnabas_metadata::feature::METADATA_VERSION;
     use barnabas_metadata::image::Provenance;
     use barnabas_metadata::record::{ControllerFeature, MetadataRecord, RegisterControllerRecord};
@@ -392,7 +392,7 @@ mod tests {
     #[test]
     fn forwards_groups_only_to_controllers_that_read_them() {
         let (kafka, barnabas) = (1, 2);
-        let controllers = [(kafka, METADATA_VERSION), (barnabas, FormatVersion::FEATURE)];
+        let controllers = [(kafka, METADATA_VERSION), (barnabas, FORMAT_FEATURE)];
         let records = controllers.map(|(controller_id, name)| {
             MetadataRecord::RegisterController(RegisterControllerRecord {
                 controller_id,

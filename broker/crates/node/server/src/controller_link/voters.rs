@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers, Probe};
-use barnabas_metadata::mixed::KafkaConflict;
-use barnabas_metadata::{EXTENSIONS_FEATURE, FormatVersion, Image};
+use barnabas_metadata::{EXTENSIONS_FEATURE, FORMAT_FEATURE, Image};
 use barnabas_metadata_log::MetadataLink;
 use barnabas_quorum::{
     AddVoterRequest, Endpoint, NodeId, RemoveVoterRequest, ReplicaKey, Request, Response, Voter,
@@ -114,8 +113,9 @@ async fn prepare_add_voter(
             format!("the new voter does not support {EXTENSIONS_FEATURE} {level}: upgrade it");
         return reject(ErrorCode::INVALID_REQUEST, &message);
     }
-    if voter.feature(FormatVersion::FEATURE).is_none()
-        && let Some(conflict) = voter_conflict(&image.load())
+    // A Kafka controller admits Kafka brokers, and drops topic configs that it does not know.
+    if voter.feature(FORMAT_FEATURE).is_none()
+        && let Some(conflict) = image.load().kafka_conflict(None)
     {
         return reject(ErrorCode::INVALID_REQUEST, &conflict.to_string());
     }
@@ -137,15 +137,6 @@ async fn prepare_add_voter(
         },
         ack_when_committed: request.ack_when_committed,
     }))
-}
-
-/// A Kafka controller admits Kafka brokers, and drops topic configs that it does not know. While
-/// release 0.3.0 may join, a probe cannot tell it from Kafka.
-fn voter_conflict(image: &Image) -> Option<KafkaConflict> {
-    if image.format_version() == FormatVersion::V0_3 {
-        return None;
-    }
-    image.kafka_conflict(None)
 }
 
 /// Sends a change to a remote leader.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use barnabas_http_api::{Api, ApiError, ApiRequest, ApiResponse, Caller};
 use barnabas_metadata::Image;
-use barnabas_restore::{Admission, ListenerGate};
+use barnabas_restore::{GateState, ListenerGate};
 use futures::future::{BoxFuture, ready};
 
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub(super) struct GatedApi {
 
 impl Api for GatedApi {
     fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse> {
-        let error = if self.gate.admission() != Admission::Open {
+        let error = if self.gate.state() != GateState::Open {
             ApiError::unavailable("The cluster is starting or being restored. Retry.")
         } else if let Err(error) = self.image.load().serving_kafka_nodes().check("this API") {
             ApiError::unavailable(error.to_string())

@@ -168,7 +168,7 @@ async fn report(link: &MetadataLink, target: &ProbeTarget, refused: bool) {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata::FormatVersion;
+    use barnabas_metadata::FORMAT_FEATURE;
     use barnabas_metadata::feature::METADATA_VERSION;
     use barnabas_metadata::image::Provenance;
     use barnabas_metadata::record::{
@@ -181,8 +181,7 @@ mod tests {
 
     #[test]
     fn probes_only_other_barnabas_brokers() {
-        let brokers =
-            [(1, FormatVersion::FEATURE), (2, METADATA_VERSION), (3, FormatVersion::FEATURE)];
+        let brokers = [(1, FORMAT_FEATURE), (2, METADATA_VERSION), (3, FORMAT_FEATURE)];
         let records = brokers.map(|(broker_id, feature)| {
             MetadataRecord::RegisterBroker(RegisterBrokerRecord {
                 broker_id,

@@ -73,6 +73,7 @@ impl HeartbeatSender {
         self.epoch.store(epoch, Ordering::Release);
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
+        self.await_outdated_brokers(limit).await?;
         self.node.cluster.broker_epoch.send_replace(epoch);
         // The image now contains all metadata committed before this broker started.
         self.node.replicas.partitions.set_started();
@@ -88,6 +89,19 @@ impl HeartbeatSender {
             .await;
         if level > 0 {
             self.register(registration.request(incarnation, level), limit).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits while a broker serves that could not read what this one writes. After a stop of all
+    /// nodes, such brokers register again or are fenced.
+    async fn await_outdated_brokers(&self, limit: Duration) -> Result<(), LifecycleError> {
+        let started = Instant::now();
+        while let Some(id) = self.node.cluster.image.load_full().outdated_broker() {
+            if started.elapsed() >= limit {
+                return Err(LifecycleError::OutdatedBroker(id));
+            }
+            tokio::time::sleep(REJECTED_BACKOFF).await;
         }
         Ok(())
     }

@@ -1,8 +1,7 @@
 //! Broker registration data.
 
-use barnabas_groups::Placement;
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
-use barnabas_metadata::reserved::DURABLE_DEFAULT_FEATURE;
+use barnabas_metadata::reserved::{DURABLE_DEFAULT_FEATURE, PLACEMENT_FEATURE};
 use barnabas_metadata::{OWN_FEATURES, Release};
 use barnabas_quorum::KRAFT_VERSION_MAX;
 use barnabas_wire::Uuid;
@@ -30,7 +29,7 @@ pub struct Registration {
 }
 
 impl Registration {
-    /// Builds the registration request. `placement` is the level of [`Placement::FEATURE`].
+    /// Builds the registration request. `placement` is the level of [`PLACEMENT_FEATURE`].
     pub fn request(&self, incarnation_id: Uuid, placement: i16) -> BrokerRegistrationRequest {
         let feature = |name: &str, min_supported_version, max_supported_version| Feature {
             name: name.to_owned(),
@@ -43,7 +42,7 @@ impl Registration {
             incarnation_id,
             listeners: self.listeners.clone(),
             features: features()
-                .chain([(Placement::FEATURE, 0, placement)])
+                .chain([(PLACEMENT_FEATURE, 0, placement)])
                 .chain([(DURABLE_DEFAULT_FEATURE, 0, self.is_durable_by_default.into())])
                 .map(|(name, min, max)| feature(name, min, max))
                 .collect(),

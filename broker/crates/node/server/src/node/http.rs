@@ -49,7 +49,7 @@ impl HttpServer for Node {
         self.monitoring.metrics.cleaner.uncleanable.set(count(cleaner.uncleanable()));
         let idle_ms = self.clock.monotonic_ms() - cleaner.last_run_ms();
         self.monitoring.metrics.cleaner.since_last_run_ms.set(idle_ms);
-        gauges.set_connections(&self.connections.admission.by_listener());
+        gauges.set_connections(&self.connections.gate.by_listener());
         gauges.request_memory.set(count(self.connections.client_memory.used()));
         gauges.broker_state.set(self.monitoring.health.state().value().into());
         // A stalled append may hold a coordinator's lock. Its gauges then keep their last values.

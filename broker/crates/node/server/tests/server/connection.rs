@@ -146,7 +146,7 @@ async fn enforces_per_ip_connection_limit() {
     assert!(server.connect().await.is_closed().await);
     drop(first);
     // The slot is released once the broker detects the disconnect.
-    until("a free slot", async || server.node.connections.admission.connections() <= 1).await;
+    until("a free slot", async || server.node.connections.gate.connections() <= 1).await;
     server.connect().await.call(3, &api_versions()).await;
 }
 
@@ -168,7 +168,7 @@ async fn brokers_can_connect_at_client_connection_limit() {
     // Broker connections do not use client slots.
     let [_first, second] = clients;
     drop(second);
-    until("a free slot", async || server.node.connections.admission.connections() <= 4).await;
+    until("a free slot", async || server.node.connections.gate.connections() <= 4).await;
     server.connect().await.call(3, &api_versions()).await;
 }
 
@@ -309,7 +309,7 @@ async fn serves_client_among_thousand_idle_connections() {
     for _ in 0..100 {
         assert_eq!(client.call(3, &api_versions()).await.error_code, ErrorCode::NONE);
     }
-    assert_eq!(server.node.connections.admission.connections(), 1001);
+    assert_eq!(server.node.connections.gate.connections(), 1001);
 }
 
 #[tokio::test]

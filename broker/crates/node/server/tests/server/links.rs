@@ -5,9 +5,7 @@ mod cluster;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use barnabas_client::cluster::feature_update;
 use barnabas_client::cluster::link_wire::{LinkCall, change_request, parse_reply};
-use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{
     DesiredState, LinkDefinition, LinkRequest, LinkResponse, LinkState, LinkStep, Reason,
     Selection, TopicAccess,
@@ -17,7 +15,6 @@ use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::http::HttpServer;
 use barnabas_server::{Node, links};
 use barnabas_wire::api::DeleteGroupsRequest;
-use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use self::cluster::{Cluster, TOPIC};
@@ -184,15 +181,6 @@ async fn promotion_syncs_offsets_and_accepts_writes() {
     assert_eq!(target.ends().await, Some(vec![2, 1]), "a promotion takes no offset");
     target.produce(0).await.unwrap();
     assert_eq!(target.ends().await, Some(vec![3, 1]));
-}
-
-#[tokio::test]
-async fn promotion_at_level_1_appends_the_record_of_0_4_0() {
-    let (source, target) = linked().await;
-    let lower = FeatureUpdateKey { upgrade_type: 2, ..feature_update(EXTENSIONS_FEATURE, 1) };
-    target.client.update_features(vec![lower], false).await.unwrap();
-    cut_over(&source, &target, DesiredState::Promoted, LinkState::Promoted).await;
-    assert_eq!(target.ends().await, Some(vec![3, 2]));
 }
 
 #[tokio::test]

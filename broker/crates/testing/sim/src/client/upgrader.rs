@@ -10,7 +10,7 @@ use super::Router;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const VERSION: i16 = 2;
 
-/// Raises a feature to level 1 during faults.
+/// Raises a feature during faults.
 #[derive(Debug)]
 pub struct Upgrader {
     /// The client's connections.

@@ -128,8 +128,6 @@ pub enum ViolationKind {
     WrongLookup,
     /// A backup lacks records that were acknowledged before it started.
     BackupIncomplete,
-    /// The backup format changed without an opt-in, or did not change after one.
-    WrongFormat,
     /// A restored cluster or topic differs from its backup.
     WrongRestore,
     /// A tenant's limit was lost, exceeded or applied too early.

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_metadata::Image;
 use barnabas_metadata::reserved::is_restore_resource;
-use barnabas_metadata::{FormatVersion, Image};
 
 use super::Finding;
 use crate::client::{FETCHERS, RECREATED_TOPIC};
@@ -59,11 +59,7 @@ fn facts(image: &Image, changed_configs: &[&str]) -> Vec<MetadataFact> {
     for (resource, configs) in image.configs.iter().filter(|(it, _)| is_lasting(&it.name)) {
         let lasting = configs
             .iter()
-            .filter(|(name, _)| !is_changed(name) && !changed_configs.contains(&name.as_str()))
-            // Only the opt-in is final.
-            .filter(|(name, value)| {
-                name.as_str() != FormatVersion::FEATURE || value.as_str() != "0"
-            });
+            .filter(|(name, _)| !is_changed(name) && !changed_configs.contains(&name.as_str()));
         facts.extend(lasting.map(|(name, value)| MetadataFact::Config {
             resource: resource.clone(),
             name: name.clone(),

@@ -84,9 +84,6 @@ impl Run<'_> {
         }
         self.check_idle_producers(cluster);
         let features = self.scenario.features;
-        if features.backups {
-            self.bucket(|bucket| bucket.check_format(!features.old_format || features.opt_in));
-        }
         let compacted = self.bucket(|bucket| {
             let (_, log) =
                 bucket.latest_backup()?.logs().find(|it| it.0 == compaction::partition())?;

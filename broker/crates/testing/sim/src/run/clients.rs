@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
-use barnabas_metadata::FormatVersion;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -17,7 +16,7 @@ use crate::client::{
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
-use crate::scenario::{KAFKA_4_4_SEEDS, MAIN_BUCKET, SCHEMAS_TOPIC};
+use crate::scenario::{KAFKA_4_4_SEEDS, SCHEMAS_TOPIC};
 use crate::{compaction, hanging, sharing, transfers};
 
 /// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
@@ -376,28 +375,10 @@ impl Run<'_> {
             };
             clients.workers.spawn(topic_recreator.run());
         }
-        self.upgraders(cluster, clients);
-    }
-
-    fn upgraders(&self, cluster: &Cluster, clients: &mut Clients) {
-        let faults_ms = self.scenario.seconds * 1_000;
-        let upgrader = |feature, pause_ms| Upgrader {
-            router: self.router(cluster),
-            feature,
-            level: 1,
-            pause_ms,
-        };
         if self.scenario.faults.upgrade {
-            clients.workers.spawn(upgrader("kraft.version", faults_ms / 4).run());
-        }
-        if self.scenario.features.opt_in {
-            let (opt_in, store) = (upgrader(FormatVersion::FEATURE, 0), self.world.store.clone());
-            let delay = self.scenario.choice("opt-in").millis(0..faults_ms + 1);
-            clients.workers.spawn(async move {
-                tokio::time::sleep(delay).await;
-                store.with_bucket(MAIN_BUCKET, |bucket| bucket.check_format(false));
-                opt_in.run().await;
-            });
+            let (router, pause_ms) = (self.router(cluster), self.scenario.seconds * 1_000 / 4);
+            let upgrader = Upgrader { router, feature: "kraft.version", level: 1, pause_ms };
+            clients.workers.spawn(upgrader.run());
         }
     }
 

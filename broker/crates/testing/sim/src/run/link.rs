@@ -11,8 +11,8 @@ mod steps;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{DesiredState, LinkPhase, LinkStatus, LinkWarning, Reason};
+use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL};
 use barnabas_storage::disk::CrashKind;
 use futures::FutureExt;
 use tokio::sync::watch;
@@ -89,10 +89,6 @@ impl ClusterPair<'_> {
     async fn play(mut self) -> Option<CopiedLogs> {
         self.end_faults().await;
         let target = self.target.run;
-        if target.scenario.has_tenants() {
-            // Tenants raise the level to 1, and the link may raise it further.
-            self.observer.expect_changes_of(EXTENSIONS_FEATURE);
-        }
         target.prepare_tenants(self.target.cluster, &mut self.observer).await?;
         Box::pin(self.create_link()).await?;
         // The checks of a bucket would take the skipped records for lost ones.
@@ -128,8 +124,7 @@ impl ClusterPair<'_> {
         self.await_nodes().await?;
         let (run, partition) = (self.source.run, self.source.first_partition());
         let (mut source, mut target) = (self.source.router(), self.target.router());
-        let level = if run.scenario.choice("seal of 0.4.0").chance(0.25) { 1 } else { 2 };
-        let router = self.target.router();
+        let (router, level) = (self.target.router(), EXTENSIONS_LEVEL);
         let upgrader = Upgrader { router, feature: EXTENSIONS_FEATURE, level, pause_ms: 0 };
         let link_configs = &self.target.run.scenario.topics[0].configs;
         let preparation = async {

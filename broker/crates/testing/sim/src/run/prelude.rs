@@ -125,7 +125,7 @@ impl<'a> Prelude<'a> {
         }
         self.await_state("the loss of the leader", &partition, |it| !it.has_leader()).await?;
         self.unblock_replication([source, self.witness]);
-        if scenario.features.backups && !scenario.features.old_format {
+        if scenario.features.backups {
             let history = self.run.history;
             self.until("a partial backup", |_| history.counts().partial_backups > 0).await?;
         }

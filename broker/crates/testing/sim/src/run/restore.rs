@@ -150,7 +150,7 @@ fn restored_scenario(source: &Scenario) -> Scenario {
     };
     (scenario.mix.pause_max_ms, scenario.mix.duration_percent) = (1_500, 20);
     scenario.mix.flaky_traffic = None;
-    (scenario.features.old_format, scenario.features.unknown_topic) = (false, false);
+    scenario.features.unknown_topic = false;
     let urls = [("barnabas.bucket.url", RESTORED_BUCKET), (RESTORE_URL, SOURCE_BUCKET)];
     scenario.settings.extend(urls.map(|(name, url)| (name.to_owned(), url.to_owned())));
     scenario.settings.extend(source.restore_key_setting());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::tenant::{Limit, Tenant};
-use barnabas_metadata::{EXTENSIONS_FEATURE, Image};
+use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL, Image};
 use barnabas_storage::disk::CrashKind;
 use barnabas_wire::ErrorCode;
 use futures::FutureExt;
@@ -121,7 +121,7 @@ impl<'a> TenantRun<'a> {
         let upgrader = Upgrader {
             router: run.router(self.cluster),
             feature: EXTENSIONS_FEATURE,
-            level: 1,
+            level: EXTENSIONS_LEVEL,
             pause_ms: 0,
         };
         let mut router = run.router(self.cluster);

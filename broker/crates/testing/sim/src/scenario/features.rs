@@ -65,10 +65,6 @@ pub struct Features {
     pub missed_recreation: bool,
     /// The bucket has a tiered topic that the metadata lacks, as after a metadata recovery.
     pub unknown_topic: bool,
-    /// The cluster starts in the format of 0.3.0.
-    pub old_format: bool,
-    /// A client opts in to the latest format during the faults.
-    pub opt_in: bool,
     /// Tenants reach their limits. With a link, they are in the target.
     pub tenants: bool,
     /// A second cluster copies the first through a cluster link.
@@ -104,7 +100,6 @@ impl Features {
             };
         }
         let (tiering, backups) = (chance("with tiering", 0.5), chance("with backups", 0.6));
-        let old_format = chance("with the old format", 0.35);
         // These remainders spare the saved seeds. The modulus is coprime to those that vary links.
         let (tenants, link) = (matches!(seed % 11, 0 | 6 | 7), matches!(seed % 11, 7 | 8));
         Self {
@@ -120,8 +115,6 @@ impl Features {
             aged: !link && chance("with aged state", 0.5),
             missed_recreation: chance("with a missed recreation", 0.2),
             unknown_topic: tiering && chance("with an unknown topic", 0.4),
-            old_format,
-            opt_in: old_format && chance("with an opt-in", 0.7),
             tenants,
             link,
         }

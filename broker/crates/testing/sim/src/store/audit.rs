@@ -176,14 +176,6 @@ impl AuditedBucket {
         let _ = self.put(&id.manifest_key(cluster_id), &root.into(), Condition::None);
     }
 
-    /// Checks whether the catalog has the format that 0.3.0 cannot read.
-    pub fn check_format(&self, is_new: bool) {
-        if self.catalog.uses_v2 != is_new {
-            let text = format!("the catalog should have version {}", if is_new { 2 } else { 1 });
-            self.history.violation(ViolationKind::WrongFormat, text);
-        }
-    }
-
     /// Records the deletion of a topic, like `barnabas-broker purge-topic`.
     pub fn purge(&mut self, cluster_id: &str, topic: Uuid) {
         if topic == UNKNOWN_TOPIC {
@@ -292,10 +284,6 @@ impl AuditedBucket {
 
     fn commit_catalog(&mut self, bytes: &[u8]) -> Decoded<BTreeSet<String>> {
         let catalog = Catalog::decode(bytes)?;
-        if self.catalog.uses_v2 && !catalog.uses_v2 {
-            let text = "the catalog went back to version 1".to_owned();
-            self.history.violation(ViolationKind::WrongFormat, text);
-        }
         if catalog.revision <= self.catalog.revision {
             let text = format!("the catalog went back to revision {}", catalog.revision);
             self.history.violation(ViolationKind::Overwritten, text);

@@ -162,8 +162,7 @@ impl Model {
             defaults: BTreeMap::new(),
             default_quotas: None,
             metadata_levels: None,
-            format_levels: None,
-            extension_levels: None,
+            own_levels: None,
             inherited_quotas: crate::kafka::InheritedQuotas::new(),
             quorum: Quorum {
                 leader: self.active,
@@ -172,7 +171,6 @@ impl Model {
                 observers: observers.collect(),
             },
             unregistered_controllers: [].into(),
-            lacks_tls: false,
             accepts_durability_default: false,
         })
     }

@@ -77,9 +77,7 @@ impl World {
             is_observed: true,
             has_stale_dns: false,
             is_urgent: false,
-            needs_tls: false,
             metadata_version: Some(1),
-            format_version: Some(1),
             next_restart: None,
             rejection: None,
             deployed: None,
@@ -228,7 +226,7 @@ impl World {
         facts.deployed = Some(GoodRevision {
             revision: facts.request.revision.clone(),
             own_architecture: BTreeSet::new(),
-            supports_tls: false,
+            supports_tls: true,
             has_console: false,
         });
     }

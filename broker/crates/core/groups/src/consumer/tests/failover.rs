@@ -65,11 +65,9 @@ fn failover_restarts_session_of_departed_static_member() {
 }
 
 #[test]
-fn member_record_has_explicit_null_once_rollback_has_ended() {
-    // Without cluster metadata, a coordinator allows a rollback.
-    for (mut fixture, has_null) in [(Fixture::new(), false), (start(), true)] {
-        Consumer::new("a").join(&mut fixture);
-        let member = fixture.log.iter().find(|record| record.key.starts_with(&[0, 5])).unwrap();
-        assert_eq!(member.value.as_ref().unwrap().ends_with(&[1, 0, 1, 0]), has_null);
-    }
+fn member_record_has_explicit_null() {
+    let mut fixture = start();
+    Consumer::new("a").join(&mut fixture);
+    let member = fixture.log.iter().find(|record| record.key.starts_with(&[0, 5])).unwrap();
+    assert!(member.value.as_ref().unwrap().ends_with(&[1, 0, 1, 0]));
 }

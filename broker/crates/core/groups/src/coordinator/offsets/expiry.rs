@@ -106,10 +106,6 @@ mod tests {
             None
         }
 
-        fn allows_rollback(&self) -> bool {
-            false
-        }
-
         fn offset_retention_start_ms(&self) -> i64 {
             self.0
         }

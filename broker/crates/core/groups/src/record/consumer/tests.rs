@@ -66,12 +66,13 @@ fn member_matches_kafka_bytes() {
 }
 
 #[test]
-fn explicit_null_is_omitted_for_earlier_releases() {
+fn reads_absent_tag_as_explicit_null() {
     let (key, fields) = ("0005 0001 67 0001 6d", "0000 00 00 0263 032f68 02 0274 01 00000006 00");
     let read = decode(bytes(key), Some(bytes(&format!("{fields} 01 00 01 00")))).unwrap();
     let Decoded::Consumer { record, .. } = read else { panic!("{read:?}") };
     check(&record, key, &format!("{fields} 01 00 01 00"));
-    assert_eq!(consumer_v0_3("g", &record).unwrap().value, Some(bytes(&format!("{fields} 00"))));
+    let old = decode(bytes(key), Some(bytes(&format!("{fields} 00")))).unwrap();
+    assert!(matches!(old, Decoded::Consumer { record: it, .. } if it == record));
 }
 
 #[test]

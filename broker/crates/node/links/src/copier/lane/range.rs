@@ -98,8 +98,8 @@ impl Lane {
             self.fail(led, log, &Fault::Overtaken(start));
         } else if !self.has_moved(led, log) {
             led.progress().gaps.has_skipped = true;
-            // The skip is durable, so its report must be stored first where that is possible.
-            if led.stores_gaps && !led.topic.gaps.has_skipped {
+            // The skip is durable, so its report must be stored first.
+            if !led.topic.gaps.has_skipped {
                 return Err(self.state.unavailable(led, &"its link state is not stored yet"));
             }
             tracing::warn!(

@@ -133,7 +133,7 @@ impl Lane {
             let retention_ms = self.source.delete_retention_ms(&led.name, now_ms).await?;
             let stored_ms = self.state.to_monotonic_ms(led.topic.caught_up_ms);
             if led.progress().may_miss_removals(stored_ms, retention_ms, now_ms) {
-                if !led.stores_gaps {
+                if !led.is_first_copy {
                     self.fail(led, log, &Fault::CompactionMissed);
                     return Ok(log.end);
                 }

@@ -1,9 +1,7 @@
 use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
-use barnabas_metadata::record::{
-    ClearElrRecord, ControllerFeature, FeatureLevelRecord, MetadataRecord, RegisterControllerRecord,
-};
+use barnabas_metadata::record::{ClearElrRecord, FeatureLevelRecord, MetadataRecord};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, write_atomically};
 use barnabas_storage::{Disk, SimDisk};
@@ -234,29 +232,5 @@ async fn moves_log_without_topic_id_aside_unless_it_is_eligible() {
         apply_records(&partitions, DIR_ID, &[2], records).await;
         assert!(partitions.get(&KEY).is_some());
         assert_eq!(disk.list(dir).unwrap().iter().any(|it| it.name.ends_with("-stray")), is_stray);
-    }
-}
-
-#[tokio::test]
-async fn tells_early_controller_of_open_failure_only_to_let_another_replica_take_over() {
-    let feature = |name: &str| ControllerFeature {
-        name: name.into(),
-        min_supported_version: 0,
-        max_supported_version: 1,
-    };
-    let features = vec![feature("metadata.version"), feature("kraft.version")];
-    let early = [MetadataRecord::from(RegisterControllerRecord {
-        features,
-        ..RegisterControllerRecord::default()
-    })];
-    for (isr, is_reported) in [(&[2, 1][..], true), (&[2], false), (&[1], false)] {
-        let disk = stopped().await;
-        let partitions = start(&disk, Vec::new());
-        fail_to_open(&disk);
-        apply_records(&partitions, DIR_ID, isr, &early).await;
-        assert_eq!(reported(&partitions), None);
-        partitions.set_started();
-        apply_records(&partitions, DIR_ID, isr, &early).await;
-        assert_eq!(reported(&partitions).is_some(), is_reported, "{isr:?}");
     }
 }

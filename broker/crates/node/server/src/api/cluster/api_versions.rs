@@ -1,7 +1,7 @@
 //! ApiVersions: the listener's APIs and the cluster's features (KIP-35, KIP-511, KIP-584).
 
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
-use barnabas_metadata::{EXTENSIONS_FEATURE, FormatVersion, OWN_FEATURES};
+use barnabas_metadata::{EXTENSIONS_FEATURE, FORMAT_FEATURE, OWN_FEATURES};
 use barnabas_net::{ClientSoftware, ListenerRole};
 use barnabas_quorum::KRAFT_VERSION_MAX;
 use barnabas_wire::api::api_versions::{
@@ -55,8 +55,8 @@ pub(crate) async fn handle(
     let kraft_version =
         cluster.controller.get().map_or(0, |link| link.quorum_state().kraft_version);
     let kraft = (kraft_version > 0).then_some((KRAFT_VERSION, kraft_version));
-    let format_level = image.format_version().level();
-    let format = (format_level > 0).then_some((FormatVersion::FEATURE, format_level));
+    let format_level = image.format_level();
+    let format = (format_level > 0).then_some((FORMAT_FEATURE, format_level));
     let zero_levels = ctx.version >= ZERO_LEVELS_SINCE;
     let finalized_features = image
         .features

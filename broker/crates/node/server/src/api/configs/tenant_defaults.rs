@@ -66,7 +66,9 @@ fn violation(
 ) -> Option<ResourceError> {
     let cluster = &ctx.node().cluster;
     let image = cluster.image.load_full();
-    let mut tenants = image.tenants.of_topic(topic).filter(|it| !it.policy.delegated).peekable();
+    let tenants = image.tenants.of_topic(topic);
+    let mut tenants =
+        tenants.filter(|it| !it.policy.delegated && it.policy.configs.is_some()).peekable();
     tenants.peek()?;
     let (live, before) = (cluster.config(&image), image.topic_shape(topic));
     // The controller reports an existing or a missing topic.

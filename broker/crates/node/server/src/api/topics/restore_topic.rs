@@ -1,8 +1,7 @@
 //! CreateTopics with the `restore_from` extension.
 
 use barnabas_controller::{ApiError, RestoreRequest};
-use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::link::SealForm;
+use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL};
 use barnabas_restore::find_topic;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -72,8 +71,9 @@ async fn restore(
         };
     }
     let mut notes = choice.notes(&topic.configs, ctx.node().clock.wall_ms());
-    let seal = SealForm::at_level(ctx.node().cluster.image.load().extensions_level());
-    if topic.copy_ends.is_some() && seal == SealForm::Record {
+    if topic.copy_ends.is_some()
+        && ctx.node().cluster.image.load().extensions_level() < EXTENSIONS_LEVEL
+    {
         notes.push(format!(
             "the topic is a link's copy, so the restore adds a control record to each partition, \
              which some clients deliver; {EXTENSIONS_FEATURE} 2 avoids that"

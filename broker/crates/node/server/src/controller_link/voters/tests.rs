@@ -4,8 +4,9 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use barnabas_client::{Credentials, SaslDialer};
-use barnabas_metadata::extensions_record;
 use barnabas_metadata::image::Provenance;
+use barnabas_metadata::level_record;
+use barnabas_metadata::mixed::KafkaConflict;
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord, TopicRecord};
 use barnabas_runtime::network::PeerStream;
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
@@ -77,14 +78,14 @@ async fn probe(records: &[MetadataRecord]) -> Result<Request, VoterChanged> {
 #[tokio::test(start_paused = true)]
 async fn rejects_voter_without_raised_extensions() {
     assert_eq!(
-        Box::pin(probe(&[extensions_record(1)])).await.unwrap_err().code,
+        Box::pin(probe(&[level_record(EXTENSIONS_FEATURE, 2)])).await.unwrap_err().code,
         ErrorCode::INVALID_REQUEST
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn probes_slow_new_voter_without_credentials() {
-    let requested = Box::pin(probe(&[extensions_record(0)])).await;
+    let requested = Box::pin(probe(&[level_record(EXTENSIONS_FEATURE, 0)])).await;
     let Ok(Request::AddVoter(requested)) = requested else { panic!("{requested:?}") };
     assert_eq!((requested.voter.kraft_version_min, requested.voter.kraft_version_max), (0, 1));
     assert!(
@@ -95,15 +96,11 @@ async fn probes_slow_new_voter_without_credentials() {
 
 #[tokio::test(start_paused = true)]
 async fn rejects_kafka_voter_while_topic_is_tiered() {
-    for (format, tiered, is_rejected) in [
-        (FormatVersion::V0_4, "true", true),
-        (FormatVersion::V0_4, "false", false),
-        (FormatVersion::V0_3, "true", false),
-    ] {
+    for (tiered, is_rejected) in [("true", true), ("false", false)] {
         let topic = TopicRecord { name: "t".into(), topic_id: Uuid([7; 16]) };
         let (name, value) = ("remote.storage.enable".to_owned(), Some(tiered.to_owned()));
         let config = ConfigRecord { resource_type: 2, resource_name: "t".to_owned(), name, value };
-        let result = Box::pin(probe(&[format.record(), topic.into(), config.into()])).await;
+        let result = Box::pin(probe(&[topic.into(), config.into()])).await;
         let expected = is_rejected.then(|| KafkaConflict::Tiered("t".to_owned()).to_string());
         assert_eq!(result.err().and_then(|it| it.message), expected);
     }

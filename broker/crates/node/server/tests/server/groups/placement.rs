@@ -3,7 +3,11 @@
 
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_groups::Placement;
-use barnabas_metadata::record::{BrokerFeature, MetadataRecord, RegisterBrokerRecord};
+use barnabas_metadata::group_hashing::{ABSOLUTE, MASKED};
+use barnabas_metadata::record::{
+    BrokerFeature, ConfigRecord, MetadataRecord, RegisterBrokerRecord,
+};
+use barnabas_metadata::reserved::PLACEMENT_FEATURE;
 use barnabas_metadata::restore::legacy_placement_record;
 use barnabas_records::BatchOptions;
 
@@ -12,6 +16,14 @@ use crate::support::{Broker, replica, requests};
 
 /// Has a negative hash, so the two placements select different partitions.
 const GROUP: &str = "orders";
+
+/// A broker of an upgraded cluster, whose controller has not stored the hashing yet.
+async fn undecided() -> Broker {
+    let (broker, name) = (broker::start().await, PLACEMENT_FEATURE.to_owned());
+    let record = ConfigRecord { resource_type: 4, resource_name: "-4".into(), name, value: None };
+    broker.commit(&[record.into()]).await;
+    broker
+}
 
 async fn register(broker: &Broker, features: [&str; 3]) {
     let feature = |name: &str| BrokerFeature {
@@ -45,36 +57,39 @@ fn is_placed_by(broker: &Broker, placement: Placement) -> bool {
 
 #[tokio::test]
 async fn kafka_registrations_do_not_determine_placement() {
-    let broker = broker::start().await;
+    let broker = undecided().await;
     register(&broker, ["group.version", "kraft.version", "metadata.version"]).await;
     assert!(is_placed_by(&broker, Placement::Absolute));
-    assert_eq!(level(&broker).await, 0);
+    assert_eq!(level(&broker).await, ABSOLUTE);
 }
 
 #[tokio::test]
 async fn keeps_legacy_placement_during_upgrade() {
-    let broker = broker::start().await;
+    let broker = undecided().await;
     register(&broker, ["metadata.version", "kraft.version", "group.version"]).await;
     assert!(is_placed_by(&broker, Placement::Masked));
-    assert_eq!(
-        level(&broker).await,
-        Placement::Masked.level(),
-        "the next broker may hold no groups"
-    );
+    assert_eq!(level(&broker).await, MASKED, "the next broker may hold no groups");
 }
 
 #[tokio::test]
 async fn deleted_groups_do_not_determine_placement() {
-    let broker = broker::start().await;
+    let broker = undecided().await;
     append(&broker, Placement::Masked, Some(b"of the first releases"), 1);
     append(&broker, Placement::Absolute, Some(b"of Apache Kafka"), 2);
     append(&broker, Placement::Masked, None, 3);
-    assert_eq!(level(&broker).await, Placement::Absolute.level());
+    assert_eq!(level(&broker).await, ABSOLUTE);
+}
+
+#[tokio::test]
+async fn new_cluster_scans_no_log() {
+    let broker = broker::start().await;
+    append(&broker, Placement::Masked, Some(b"unseen"), 1);
+    assert_eq!(level(&broker).await, 0);
 }
 
 #[tokio::test]
 async fn uses_restored_placement_without_restart() {
     let broker = broker::start().await;
-    broker.commit(&[legacy_placement_record()]).await;
+    broker.commit(&[legacy_placement_record(true)]).await;
     assert!(is_placed_by(&broker, Placement::Masked));
 }

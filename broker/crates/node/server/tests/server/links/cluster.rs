@@ -59,7 +59,7 @@ impl Cluster {
             let features = vec![BrokerFeature {
                 name: EXTENSIONS_FEATURE.to_owned(),
                 min_supported_version: 0,
-                max_supported_version: barnabas_metadata::EXTENSIONS_LATEST,
+                max_supported_version: barnabas_metadata::EXTENSIONS_LEVEL,
             }];
             let broker = records::broker(node_id, "127.0.0.1", port);
             quorum.commit(&[RegisterBrokerRecord { features, ..broker }.into()]).await;

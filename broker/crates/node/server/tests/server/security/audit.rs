@@ -68,7 +68,7 @@ async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
     let hung_up = client.read_to_end(&mut rest);
     timeout(TIMEOUT, hung_up).await.expect("broker should disconnect").unwrap();
     drop(client);
-    until("the disconnect", async || node.connections.admission.connections() == 0).await;
+    until("the disconnect", async || node.connections.gate.connections() == 0).await;
 }
 
 #[tokio::test]

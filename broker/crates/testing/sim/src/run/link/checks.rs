@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_metadata::link::{Cutover, SealForm};
+use barnabas_metadata::link::Cutover;
 use futures::FutureExt;
 use futures::future::join;
 
@@ -95,10 +95,6 @@ impl ClusterPair<'_> {
         self.report(found.is_none().then_some((ViolationKind::WrongCopy, text))).and(found)
     }
 
-    fn seal(&self) -> SealForm {
-        SealForm::at_level(self.image().extensions_level())
-    }
-
     /// Compares the copy with the `saved` log, or else with the source's current one.
     async fn check_copy(
         &mut self,
@@ -115,11 +111,9 @@ impl ClusterPair<'_> {
             let reading = read_log(self.source.router(), partition, end).boxed_local();
             self.complete(&format!("{what} of the source to {end}"), reading).await?
         };
-        let reading =
-            read_log(self.target.router(), partition, first_local_offset(cutover, self.seal()));
+        let reading = read_log(self.target.router(), partition, first_local_offset(cutover));
         let copy = self.complete(&what, reading.boxed_local()).await?;
-        let logs =
-            LogComparison { source, copy, cutover, seal: self.seal(), is_compacted, is_complete };
+        let logs = LogComparison { source, copy, cutover, is_compacted, is_complete };
         let text = logs.difference().map(|text| format!("{partition}, {cutover:?}: {text}"));
         if !is_compacted {
             self.copies.insert(partition.clone(), logs.copy);
@@ -165,7 +159,7 @@ impl ClusterPair<'_> {
     async fn check_local_writes(&mut self) -> Option<()> {
         let (run, mut router) = (self.target.run, self.target.router());
         for partition in &run.partitions() {
-            let start = first_local_offset(self.cutover(partition)?, self.seal());
+            let start = first_local_offset(self.cutover(partition)?);
             let range = start..self.target.committed_end(partition);
             let reading = read_range(&mut router, partition, range).boxed_local();
             let reads = self.complete("reading local records", reading).await?.unwrap_or_default();

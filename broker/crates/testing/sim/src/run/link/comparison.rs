@@ -1,6 +1,6 @@
 //! Compares the copy of a partition with its source, after the cut-over.
 
-use barnabas_metadata::link::{Cutover, SealForm};
+use barnabas_metadata::link::Cutover;
 use barnabas_records::ControlType;
 
 use crate::client::{LogContents, StoredRecord};
@@ -10,7 +10,6 @@ pub(super) struct LogComparison {
     pub(super) source: LogContents,
     pub(super) copy: LogContents,
     pub(super) cutover: Cutover,
-    pub(super) seal: SealForm,
     /// Whether each log may lack records that the other still has.
     pub(super) is_compacted: bool,
     /// Whether the copy must have all of the source's records.
@@ -51,41 +50,38 @@ impl LogComparison {
     }
 
     fn wrong_seal(&self) -> Option<String> {
-        let end = first_local_offset(self.cutover, self.seal);
-        let aborts_end = first_local_offset(self.cutover, SealForm::Epoch);
-        let mut later = self.copy.records.range(end..).filter(|_| self.seal == SealForm::Epoch);
+        let end = first_local_offset(self.cutover);
+        let mut later = self.copy.records.range(end..);
         if let Some((offset, _)) = later.find(|it| it.1.control == Some(ControlType::ProducerReset))
         {
             return Some(format!("offset {offset} has a producer reset"));
         }
         (self.cutover.offset..end).find_map(|offset| {
-            let kind =
-                if offset < aborts_end { ControlType::Abort } else { ControlType::ProducerReset };
             let found = self.copy.records.get(&offset);
-            let is_right = found.map_or(self.is_compacted, |it| it.control == Some(kind));
-            (!is_right).then(|| format!("offset {offset} has {found:?} instead of {kind:?}"))
+            let is_right =
+                found.map_or(self.is_compacted, |it| it.control == Some(ControlType::Abort));
+            (!is_right).then(|| format!("offset {offset} has {found:?} instead of an abort"))
         })
     }
 }
 
-/// The offset after the aborts and the producer reset, if the seal has one.
-pub(super) fn first_local_offset(cutover: Cutover, seal: SealForm) -> i64 {
-    cutover.offset + i64::from(cutover.aborted_transactions) + i64::from(seal == SealForm::Record)
+/// The offset after the aborts.
+pub(super) fn first_local_offset(cutover: Cutover) -> i64 {
+    cutover.offset + i64::from(cutover.aborted_transactions)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The source has three records. The copy has two of them, and the producer reset.
+    /// The source has three records. The copy has two of them, and an abort.
     fn failover() -> LogComparison {
         let records = (0..3).map(|offset| (offset, StoredRecord::default())).collect();
         let source = LogContents { records, end: 3 };
         let mut copy = source.clone();
-        copy.records.get_mut(&2).unwrap().control = Some(ControlType::ProducerReset);
-        let cutover = Cutover { offset: 2, ..Cutover::default() };
-        let seal = SealForm::Record;
-        LogComparison { source, copy, cutover, seal, is_compacted: false, is_complete: false }
+        copy.records.get_mut(&2).unwrap().control = Some(ControlType::Abort);
+        let cutover = Cutover { offset: 2, aborted_transactions: 1, ..Cutover::default() };
+        LogComparison { source, copy, cutover, is_compacted: false, is_complete: false }
     }
 
     #[test]
@@ -116,14 +112,18 @@ mod tests {
     }
 
     #[test]
-    fn allows_no_producer_reset_in_seal_by_epoch() {
-        assert!(LogComparison { seal: SealForm::Epoch, ..failover() }.difference().is_some());
+    fn allows_no_producer_reset() {
+        let mut logs = failover();
+        let reset =
+            StoredRecord { control: Some(ControlType::ProducerReset), ..Default::default() };
+        logs.copy.records.insert(3, reset);
+        assert!(logs.difference().unwrap().ends_with("a producer reset"));
     }
 
     #[test]
-    fn requires_producer_reset_at_cutover() {
+    fn requires_abort_at_cutover() {
         let mut logs = failover();
         logs.copy.records.insert(2, StoredRecord::default());
-        assert!(logs.difference().unwrap().ends_with("ProducerReset"));
+        assert!(logs.difference().unwrap().ends_with("an abort"));
     }
 }
