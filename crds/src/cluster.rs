@@ -361,9 +361,9 @@ pub struct KafkaClusterSpec {
     pub cluster_id: Option<String>,
 
     /// The naming scheme. `Strimzi` keeps the Services, PVCs, log directories, listener names, CAs,
-    /// principals and Secret keys of an adopted cluster. It rules out a rollback to Barnabas 0.4,
-    /// which would ignore it. Defaults to `Barnabas`. Immutable.
+    /// principals and Secret keys of an adopted cluster. Defaults to `Barnabas`. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Layout")]
     pub layout: Option<Layout>,
 
     /// With `layout: Strimzi`, decides on all listeners whether ACLs apply, and to whom.
@@ -412,6 +412,7 @@ pub struct KafkaClusterSpec {
     /// KafkaTenants, the ACLs of `allowTopicAdmin` are revoked, and KafkaClusterLinks stall.
     /// `Enabled` is the same as unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Extensions")]
     pub extensions: Option<Extensions>,
 
     /// The broker container image. Defaults to the image configured in the operator.
@@ -641,6 +642,7 @@ pub struct KafkaClusterStatus {
 
     /// `Disabled` once the spec asks for that, and no tenant or link is left.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Extensions")]
     pub extensions: Option<Extensions>,
 
     /// The level of `barnabas.extensions.version`, which the first tenant or link raises to 2.

@@ -92,6 +92,7 @@ pub struct ConsoleOidc {
     /// The token that identifies a user. With `id-token`, access tokens may be opaque, and the
     /// listener's audience does not apply. Defaults to `access-token`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ConsoleIdentity")]
     pub identity: Option<ConsoleIdentity>,
 
     /// Allows the provider's `userinfo_endpoint` if it is not on the issuer's host and port. With

@@ -16,6 +16,7 @@ pub struct Maintenance {
     /// With `Manual`, a plan runs only once the annotation `kafka.barnabas.dev/approve` equals
     /// `status.plan.id`. Defaults to `Automatic`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Approval")]
     pub approval: Option<Approval>,
     /// The periods in which disruptive actions may start. By default they may start at any time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -28,6 +28,7 @@ pub struct Rollout {
     /// How many nodes restart at once after the canary. With `Rack`, a whole rack does if a
     /// majority of the voters remains and no partition has two replicas in it. Defaults to `Node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "RestartUnit")]
     pub restart_by: Option<RestartUnit>,
 }
 

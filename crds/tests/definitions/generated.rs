@@ -71,6 +71,29 @@ fn documents_all_listener_types() {
     assert!(words.iter().all(|word| explained.contains(word)), "{explained}");
 }
 
+/// kube replaces the description of an optional enum field with that of the enum, unless the field
+/// has `#[schemars(with = "Enum")]`.
+#[test]
+fn optional_enum_fields_explain_a_value() {
+    for crd in barnabas_crds::definitions() {
+        let schema = crd.spec.versions[0].schema.as_ref().unwrap();
+        let schema = serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();
+        let mut objects = vec![&schema["properties"]["spec"]];
+        while let Some(object) = objects.pop() {
+            let required = object["required"].as_array().cloned().unwrap_or_default();
+            for (name, field) in object["properties"].as_object().into_iter().flatten() {
+                objects.extend([field, &field["items"]]);
+                let Some(values) = field["enum"].as_array() else { continue };
+                let text = field["description"].as_str().unwrap_or_default();
+                if field["default"].is_null() && !required.contains(&name.as_str().into()) {
+                    let mut values = values.iter().filter_map(Value::as_str);
+                    assert!(values.any(|it| text.contains(it)), "{name}: {text}");
+                }
+            }
+        }
+    }
+}
+
 #[test]
 fn only_keyed_lists_have_item_defaults() {
     // Server-side diffs, as in Argo CD, compare unkeyed lists atomically. A default inside such a

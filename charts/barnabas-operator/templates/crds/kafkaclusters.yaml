@@ -320,7 +320,7 @@ spec:
                         - name
                         type: object
                       identity:
-                        description: The token that identifies a console user.
+                        description: The token that identifies a user. With `id-token`, access tokens may be opaque, and the listener's audience does not apply. Defaults to `access-token`.
                         enum:
                         - access-token
                         - id-token
@@ -412,7 +412,7 @@ spec:
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 type: string
               extensions:
-                description: Whether the brokers use features that Apache Kafka lacks, such as tenants.
+                description: Set to `Disabled` to prepare a return to Apache Kafka. The brokers then stop enforcing KafkaTenants, the ACLs of `allowTopicAdmin` are revoked, and KafkaClusterLinks stall. `Enabled` is the same as unset.
                 enum:
                 - Enabled
                 - Disabled
@@ -456,7 +456,7 @@ spec:
                 - message: 'kafka is not supported here: convert Strimzi resources with barnabas import-strimzi'
                   rule: 'false'
               layout:
-                description: The naming scheme of a cluster.
+                description: The naming scheme. `Strimzi` keeps the Services, PVCs, log directories, listener names, CAs, principals and Secret keys of an adopted cluster. Defaults to `Barnabas`. Immutable.
                 enum:
                 - Barnabas
                 - Strimzi
@@ -876,7 +876,7 @@ spec:
                 description: Restricts when restarts, replica moves and other disruptive actions start. Revocation, certificate renewal and rollback are exempt.
                 properties:
                   approval:
-                    description: Whether plans need approval.
+                    description: With `Manual`, a plan runs only once the annotation `kafka.barnabas.dev/approve` equals `status.plan.id`. Defaults to `Automatic`.
                     enum:
                     - Automatic
                     - Manual
@@ -2334,7 +2334,7 @@ spec:
                     minimum: 10.0
                     type: integer
                   restartBy:
-                    description: The nodes that restart together.
+                    description: How many nodes restart at once after the canary. With `Rack`, a whole rack does if a majority of the voters remains and no partition has two replicas in it. Defaults to `Node`.
                     enum:
                     - Node
                     - Rack
@@ -2718,7 +2718,7 @@ spec:
                     type: boolean
                 type: object
               extensions:
-                description: Whether the brokers use features that Apache Kafka lacks, such as tenants.
+                description: '`Disabled` once the spec asks for that, and no tenant or link is left.'
                 enum:
                 - Enabled
                 - Disabled
