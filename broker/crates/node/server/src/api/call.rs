@@ -7,8 +7,8 @@ use barnabas_metrics::RequestTimes;
 use barnabas_net::{CompletedRequest, ConnectionRejection, ListenerRole, Outgoing, Pending};
 use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::{
-    ApiKey, DecodeError, Decoder, EncodeError, ErrorCode, ErrorCounts, Message, Request,
-    encode_counted_response,
+    ApiKey, DecodeError, Decoder, EncodeError, ErrorCode, ErrorCounts, Message, Nullable, Request,
+    Value, encode_counted_response,
 };
 use bytes::Bytes;
 
@@ -103,10 +103,11 @@ impl Call {
         !throttle.is_zero()
     }
 
-    /// The `acks` of a Produce request, unless the request is malformed.
+    /// Reads a Produce request as far as its `acks`, which follow the transactional id.
     pub(super) fn acks(&self) -> Option<i16> {
-        let request = ProduceRequest::decode(&mut self.body.clone(), self.context.version);
-        request.ok().map(|request| request.acks)
+        let (mut body, version) =
+            (self.body.clone(), ProduceRequest::version(self.context.version));
+        String::read_nullable(&mut body, version).and_then(|_| i16::read(&mut body, version)).ok()
     }
 
     /// Decodes the request and releases the frame, so that a request waiting for replication holds

@@ -20,8 +20,10 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeLogDirsRequest,
 ) -> DescribeLogDirsResponse {
+    let image = ctx.node().cluster.image.load_full();
     // A tenant has to see what fills its storage.
-    let tenant = ctx.principal.tenant().filter(|_| ctx.is_unspecified(Operation::Describe));
+    let tenant = image.tenants.of_principal(ctx.principal.name(), ctx.principal.groups());
+    let tenant = tenant.filter(|_| ctx.is_unspecified(Operation::Describe));
     if tenant.is_none() && !ctx.allows(Operation::Describe, Resource::Cluster) {
         return DescribeLogDirsResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
@@ -31,9 +33,8 @@ pub(crate) async fn handle(
     let requested = request.topics.map(partition_filter);
     let (mut local, mut moves) = (replicas.partitions.all(), replicas.partitions.moving());
     if let Some(tenant) = tenant {
-        let image = ctx.node().cluster.image.load();
         local.retain(|replica| {
-            image.tenants.of_topic(replica.topic()).any(|it| it.name == *tenant)
+            image.tenants.of_topic(replica.topic()).any(|it| it.name == tenant.name)
                 && ctx.allows_unaudited(Operation::Describe, Resource::Topic(replica.topic()))
         });
         moves.clear();
