@@ -31,8 +31,8 @@ use crate::text::print_note;
 
 const NO_ACCESS: &str = "a tenant neither grants nor denies access: manage its principals' ACLs \
      with `barnabas acl`";
-const NO_TENANTS: &str = "the cluster has no tenants: use `barnabas tenant create`, or set \
-     `extensions: Enabled` in a KafkaCluster with KafkaTenants";
+const NO_TENANTS: &str =
+    "the cluster has no tenants: use `barnabas tenant create`, or apply a KafkaTenant";
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 

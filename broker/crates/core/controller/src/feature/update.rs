@@ -141,7 +141,8 @@ impl Controller {
             }
         } else if name == EXTENSIONS_FEATURE && level < EXTENSIONS_LEVEL {
             return Err(format!(
-                "use level {EXTENSIONS_LEVEL}. To return to Barnabas 0.4.0, go back to 0.5.0 first"
+                "use level {EXTENSIONS_LEVEL} for tenants and links, or 0 for Apache Kafka. To \
+                 return to Barnabas 0.4.0, go back to 0.5.0 first"
             ));
         } else if level > current {
             self.check_raise(name, level)?;
@@ -203,8 +204,8 @@ impl Controller {
             self.state.links.iter().take(NAMES_MAX).map(|it| &*it.name).collect();
         if !links.is_empty() {
             return Err(format!(
-                "first delete the links that depend on it, and fail over or delete their read-only \
-                 topics: {}",
+                "first delete the links that depend on it ({}), and fail over any of their topics \
+                 that are still read-only",
                 links.join(", ")
             ));
         }

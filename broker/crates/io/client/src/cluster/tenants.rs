@@ -126,7 +126,7 @@ pub(super) fn check_extension(
     code: ErrorCode,
     message: Option<String>,
 ) -> Result<()> {
-    let unsupported = "every broker and controller must run Barnabas";
+    let unsupported = "every broker and controller must run Barnabas 0.5.0 or later";
     let message = (code == ErrorCode::INVALID_REQUEST).then(|| unsupported.to_owned()).or(message);
     Ok(Rejection::check(resource, code, message)?)
 }

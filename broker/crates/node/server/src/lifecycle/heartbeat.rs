@@ -97,7 +97,11 @@ impl HeartbeatSender {
     /// nodes, such brokers register again or are fenced.
     async fn await_outdated_brokers(&self, limit: Duration) -> Result<(), LifecycleError> {
         let started = Instant::now();
-        while let Some(id) = self.node.cluster.image.load_full().outdated_broker() {
+        let outdated_broker = || self.node.cluster.image.load().outdated_broker();
+        if let Some(broker) = outdated_broker() {
+            tracing::warn!(broker, "waiting for a broker of a release before 0.5.0 to stop");
+        }
+        while let Some(id) = outdated_broker() {
             if started.elapsed() >= limit {
                 return Err(LifecycleError::OutdatedBroker(id));
             }
