@@ -66,8 +66,11 @@ impl Clients {
         let bootstrap = format!("{CLUSTER}-kafka-bootstrap.{}.svc", fixture.namespace);
         let counter = Credentials::read(fixture, "counter")?;
         let (dir, password) = (counter.files.dir().display(), counter.files.text("user.password")?);
+        // By default, a connection attempt to a deleted pod outlasts Streams' transaction timeout.
+        // Apache Kafka 4.3 then rejects the commit with a fatal error (KAFKA-20785).
         let properties = format!(
             "bootstrap.servers={bootstrap}:9093
+socket.connection.setup.timeout.ms=2000
 security.protocol=SSL
 ssl.keystore.location={dir}/user.p12
 ssl.keystore.password={password}
