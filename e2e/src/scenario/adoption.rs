@@ -101,8 +101,7 @@ pub(super) fn with_a_stop(fixture: &Fixture<'_>) -> Result<()> {
         fixture.await_reconciled(CLUSTER, TIMEOUT)?;
         // The brokers may have started before the bootstrap address was in their certificate.
         fixture.refresh_files(CLUSTER)?;
-        let lists_brokers = || clients::kcat_through_load_balancers(fixture, "-L", "");
-        fixture.kubernetes.until("clients connect", TIMEOUT, || lists_brokers().map(|_| true))?;
+        clients::await_certificates(fixture, 2)?;
         check("after a stop")
     })
 }

@@ -5,13 +5,17 @@ use std::path::PathBuf;
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Socket;
 use barnabas_testkit::process::{self, ChildGuard};
+use barnabas_testkit::security_config::tls_client_config;
 use barnabas_testkit::steady_producer::{Interval, SteadyProducer};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::user_secret::UserFiles;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use tempfile::TempDir;
 
-use super::{CLUSTER, list, text};
+use super::{CLUSTER, TIMEOUT, list, text};
 use crate::frameworks::{example, streams_example};
 use crate::scenario::context::Fixture;
 
@@ -117,14 +121,28 @@ pub(super) fn exchange_through_load_balancers(fixture: &Fixture<'_>, sent: &str)
     Ok(())
 }
 
-pub(super) fn kcat_through_load_balancers(
-    fixture: &Fixture<'_>,
-    mode: &str,
-    input: &str,
-) -> Result<String> {
-    packages::ensure(&[("kcat", "kcat")])?;
+/// Waits until every broker's certificate has the address of the bootstrap load balancer.
+pub(super) fn await_certificates(fixture: &Fixture<'_>, brokers: usize) -> Result<()> {
+    let (address, clerk) = (bootstrap_address(fixture)?, Credentials::read(fixture, "clerk")?);
+    let tls = tls_client_config(CertificateDer::from_pem_file(clerk.files.path("ca.crt"))?)?;
+    for id in 0..brokers {
+        fixture.kubernetes.until("the certificate has the bootstrap address", TIMEOUT, || {
+            let pod = fixture.get(&format!("pod/{CLUSTER}-brokers-{id}"))?;
+            let listener = format!("{}:9094", text(&pod, "/status/podIP"));
+            Socket::connect_with_tls(&listener, &address, &tls).map(|_| true)
+        })?;
+    }
+    Ok(())
+}
+
+fn bootstrap_address(fixture: &Fixture<'_>) -> Result<String> {
     let service = fixture.get(&format!("service/{CLUSTER}-kafka-external-bootstrap"))?;
-    let address = text(&service, "/status/loadBalancer/ingress/0/ip");
+    Ok(text(&service, "/status/loadBalancer/ingress/0/ip").to_owned())
+}
+
+fn kcat_through_load_balancers(fixture: &Fixture<'_>, mode: &str, input: &str) -> Result<String> {
+    packages::ensure(&[("kcat", "kcat")])?;
+    let address = bootstrap_address(fixture)?;
     let clerk = Credentials::read(fixture, "clerk")?;
     let mut kcat = fixture.local_cluster.command_in_namespace("kcat");
     kcat.arg("-F").arg(clerk.config(&format!("{address}:9094"), "SSL")?);
