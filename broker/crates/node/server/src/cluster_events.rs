@@ -49,6 +49,10 @@ impl ClusterEventLog {
 
     /// Queues the differences between two consecutive images for logging.
     pub(crate) fn record(&self, before: &Image, after: &Image, changes: &ImageChanges) {
+        let (format, extensions) = (after.format_level(), after.extensions_level());
+        if (before.format_level(), before.extensions_level()) != (format, extensions) {
+            tracing::info!(format, extensions, "feature levels changed");
+        }
         let summary = ChangeSummary::between(before, after, changes);
         if !summary.is_empty() {
             self.pending.lock().unpoisoned().merge(summary);

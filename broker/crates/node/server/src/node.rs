@@ -178,11 +178,7 @@ impl Node {
         // Logs are open and roles known before responses name the new leaders.
         self.replicas.partitions.apply(image, changes).await;
         self.recalls.before_image(image, changes);
-        let levels = |image: &Image| (image.format_level(), image.extensions_level());
-        if levels(&self.cluster.image.swap(Arc::clone(image))) != levels(image) {
-            let (format, extensions) = levels(image);
-            tracing::info!(format, extensions, "the levels of Barnabas's features changed");
-        }
+        self.cluster.image.store(Arc::clone(image));
         self.recalls.after_image(changes);
         self.replicas.fetchers.apply(&self.replicas.partitions, image, changes);
         if !changes.configs.is_empty() {
