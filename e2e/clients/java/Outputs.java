@@ -108,6 +108,7 @@ public final class Outputs {
                 producer.send(new ProducerRecord<>(
                     "orders", number % 2, TIME + 1_000L * number, null, "order " + number));
             }
+            producer.flush();
             producer.commitTransaction();
         }
         join("classic");

@@ -57,7 +57,7 @@ final class Transactions {
             producer.abortTransaction();
             producer.beginTransaction();
             send(producer, name, "d", "e");
-            producer.commitTransaction();
+            commit(producer);
         }
         expectCommitted(name, List.of("d", "e"));
         Steps.expectEquals(List.of("a", "b", "c", "d", "e"), read(name, UNCOMMITTED));
@@ -107,7 +107,7 @@ final class Transactions {
             }
             second.beginTransaction();
             send(second, name, "second");
-            second.commitTransaction();
+            commit(second);
         }
         expectCommitted(name, List.of("second"));
     }
@@ -124,7 +124,7 @@ final class Transactions {
             try (Producer<String, String> server = producer(name, 60_000)) {
                 beginCommand(server, name, written);
                 send(server, name, command);
-                server.commitTransaction();
+                commit(server);
             }
             written.add(command);
         }
@@ -140,7 +140,7 @@ final class Transactions {
                 // The second one has its transactional id.
             }
             send(second, name, "3: of the second");
-            second.commitTransaction();
+            commit(second);
         }
         written.add("3: of the second");
         expectCommitted(name, written);
@@ -174,7 +174,7 @@ final class Transactions {
             producer.abortTransaction();
             producer.beginTransaction();
             send(producer, name, "next");
-            producer.commitTransaction();
+            commit(producer);
         }
         expectCommitted(name, List.of("next"));
     }
@@ -225,6 +225,15 @@ final class Transactions {
         for (int i = 0; i < values.length; i++) {
             producer.send(new ProducerRecord<>(name, i % partitions, null, values[i]));
         }
+    }
+
+    /**
+     * Without the flush, the client's sender can miss a batch that was just added and send EndTxn
+     * before it. The coordinator then has no transaction to commit.
+     */
+    private static void commit(Producer<String, String> producer) {
+        producer.flush();
+        producer.commitTransaction();
     }
 
     /** The numbers below {@code count} as texts, in the order of {@link #read}. */

@@ -25,7 +25,7 @@ public class RoundTrip {
             try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
                 producer.initTransactions();
                 producer.beginTransaction();
-                producer.send(new ProducerRecord<>("greetings", "hello"));
+                producer.send(new ProducerRecord<>("greetings", "hello")).get();
                 producer.commitTransaction();
             }
             var deserializer = new StringDeserializer();
