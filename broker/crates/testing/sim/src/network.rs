@@ -35,7 +35,7 @@ use crate::trace::Trace;
 use hub::{ConnectOutcome, Hub};
 pub use shaping::{Apis, Effect, Rule};
 pub use stream::SimStream;
-pub use tap::{VoterChange, VoterKey, WireEvent};
+pub use tap::{SnapshotTransfer, VoterChange, VoterKey, WireEvent};
 
 /// Port of the clients' listener.
 pub const CLIENT_PORT: u16 = 9092;

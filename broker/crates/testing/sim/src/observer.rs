@@ -177,14 +177,15 @@ impl Observer {
                 self.elections.voted(voter, epoch, candidate)
             }
             WireEvent::Leads { epoch, leader } => self.elections.leads(epoch, leader),
-            WireEvent::Fetches { node, epoch, committed } => {
-                self.snapshots.fetches(node, epoch, committed);
+            WireEvent::Fetches => {
                 self.voters.fetched();
                 None
             }
-            WireEvent::FetchesSnapshot { node, epoch, end } => {
-                self.snapshots.fetches_snapshot(node, epoch, end)
+            WireEvent::OffersSnapshot { snapshot, committed } => {
+                self.snapshots.offered(snapshot, committed);
+                None
             }
+            WireEvent::FetchesSnapshot(snapshot) => self.snapshots.fetched(snapshot),
             WireEvent::VotersRequested(change) => {
                 self.voters.requested(change);
                 None

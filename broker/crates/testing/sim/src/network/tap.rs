@@ -9,7 +9,7 @@ use barnabas_wire::api::alter_partition::{
 };
 use barnabas_wire::api::begin_quorum_epoch::BeginQuorumEpochRequest;
 use barnabas_wire::api::envelope::{EnvelopeRequest, EnvelopeResponse};
-use barnabas_wire::api::fetch::FetchRequest;
+use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 use barnabas_wire::api::fetch_snapshot::FetchSnapshotRequest;
 use barnabas_wire::api::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use barnabas_wire::api::vote::{VoteRequest, VoteResponse};
@@ -34,6 +34,17 @@ pub struct VoterChange {
     pub sent: Instant,
 }
 
+/// A metadata snapshot on its way to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SnapshotTransfer {
+    /// The node id.
+    pub node: i32,
+    /// The quorum's epoch, as the node knows it.
+    pub epoch: i32,
+    /// The end offset of the snapshot.
+    pub end: i64,
+}
+
 /// A protocol event captured on the network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WireEvent {
@@ -54,23 +65,16 @@ pub enum WireEvent {
         leader: i32,
     },
     /// A node fetches the metadata log.
-    Fetches {
-        /// The node id.
-        node: i32,
-        /// The quorum's epoch, as the node knows it.
-        epoch: i32,
-        /// The high watermark of the node's own log; -1 if unknown.
+    Fetches,
+    /// The leader responds to a Fetch with the id of a snapshot.
+    OffersSnapshot {
+        /// The snapshot, and the node that fetched.
+        snapshot: SnapshotTransfer,
+        /// The high watermark that the node reported for its own log; -1 if unknown.
         committed: i64,
     },
     /// A node fetches a snapshot that is to replace its metadata log.
-    FetchesSnapshot {
-        /// The node id.
-        node: i32,
-        /// The quorum's epoch, as the node knows it.
-        epoch: i32,
-        /// The end offset of the snapshot.
-        end: i64,
-    },
+    FetchesSnapshot(SnapshotTransfer),
     /// A controller received a voter change request.
     VotersRequested(VoterChange),
     /// The controller responds with success.
@@ -106,6 +110,7 @@ pub(super) struct Tap {
 #[derive(Debug)]
 enum PendingRequest {
     Vote(VoteRequest),
+    Fetch(FetchRequest),
     Alter(AlterPartitionRequest),
     Voters(VoterChange),
     /// In an Envelope, with the version of the request inside.
@@ -145,8 +150,9 @@ impl Tap {
                 return Some(());
             }
             ApiKey::Fetch => {
-                events.extend(fetch(&FetchRequest::decode(&mut decoder, version).ok()?));
-                return Some(());
+                let request = FetchRequest::decode(&mut decoder, version).ok()?;
+                events.push(WireEvent::Fetches);
+                PendingRequest::Fetch(request)
             }
             ApiKey::FetchSnapshot => {
                 let request = FetchSnapshotRequest::decode(&mut decoder, version).ok()?;
@@ -185,6 +191,11 @@ impl Tap {
                 let response = VoteResponse::decode(&mut decoder, version).ok()?;
                 events.extend(votes(&request, &response));
             }
+            PendingRequest::Fetch(request) => {
+                ResponseHeader::decode(&mut decoder, ApiKey::Fetch, version).ok()?;
+                let response = FetchResponse::decode(&mut decoder, version).ok()?;
+                events.extend(snapshot_offer(&request, &response));
+            }
             PendingRequest::Alter(request) => {
                 ResponseHeader::decode(&mut decoder, ApiKey::AlterPartition, version).ok()?;
                 let response = AlterPartitionResponse::decode(&mut decoder, version).ok()?;
@@ -213,18 +224,20 @@ fn next_frame(partial: &mut BytesMut) -> Option<Bytes> {
     Some(partial.split_to(length).freeze())
 }
 
-fn fetch(request: &FetchRequest) -> Option<WireEvent> {
+fn snapshot_offer(request: &FetchRequest, response: &FetchResponse) -> Option<WireEvent> {
+    let end = response.responses.first()?.partitions.first()?.snapshot_id.end_offset;
     let partition = request.topics.first()?.partitions.first()?;
     // The field's default, `i64::MAX`, means that the sender does not report it.
     let committed = Some(partition.high_watermark).filter(|it| *it != i64::MAX).unwrap_or(-1);
     let (node, epoch) = (request.replica_state.replica_id, partition.current_leader_epoch);
-    Some(WireEvent::Fetches { node, epoch, committed })
+    let snapshot = SnapshotTransfer { node, epoch, end };
+    (end >= 0).then_some(WireEvent::OffersSnapshot { snapshot, committed })
 }
 
 fn snapshot_fetch(request: &FetchSnapshotRequest) -> Option<WireEvent> {
     let partition = request.topics.first()?.partitions.first()?;
     let (epoch, end) = (partition.current_leader_epoch, partition.snapshot_id.end_offset);
-    Some(WireEvent::FetchesSnapshot { node: request.replica_id, epoch, end })
+    Some(WireEvent::FetchesSnapshot(SnapshotTransfer { node: request.replica_id, epoch, end }))
 }
 
 /// A candidate has implicitly voted for itself.

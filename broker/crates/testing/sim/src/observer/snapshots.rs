@@ -5,22 +5,23 @@ use std::collections::BTreeMap;
 
 use super::Finding;
 use crate::history::ViolationKind;
+use crate::network::SnapshotTransfer;
 
 #[derive(Debug, Default)]
 pub(super) struct SnapshotChecker {
-    /// The epoch and the high watermark in each node's latest Fetch.
-    reported: BTreeMap<i32, (i32, i64)>,
+    /// The node's high watermark when the snapshot was last offered to it. A later one would not
+    /// do, because a FetchSnapshot can wait for its connection while the node moves on.
+    offers: BTreeMap<SnapshotTransfer, i64>,
 }
 
 impl SnapshotChecker {
-    pub(super) fn fetches(&mut self, node: i32, epoch: i32, committed: i64) {
-        self.reported.insert(node, (epoch, committed));
+    pub(super) fn offered(&mut self, snapshot: SnapshotTransfer, committed: i64) {
+        self.offers.insert(snapshot, committed);
     }
 
-    /// Ignores requests from another epoch, which may have been waiting for a connection.
-    pub(super) fn fetches_snapshot(&mut self, node: i32, epoch: i32, end: i64) -> Option<Finding> {
-        let (_, committed) =
-            self.reported.remove(&node).filter(|(fetch_epoch, _)| *fetch_epoch == epoch)?;
+    pub(super) fn fetched(&mut self, snapshot: SnapshotTransfer) -> Option<Finding> {
+        let committed = self.offers.remove(&snapshot)?;
+        let SnapshotTransfer { node, end, .. } = snapshot;
         (end < committed).then(|| {
             let text =
                 format!("{node} replaces a log committed up to {committed} with one to {end}");
@@ -34,13 +35,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn detects_snapshot_below_high_watermark() {
-        let check = |epoch, end| {
-            let mut snapshots = SnapshotChecker::default();
-            snapshots.fetches(1, 3, 50);
-            snapshots.fetches_snapshot(1, epoch, end).map(|(kind, _)| kind)
-        };
-        assert_eq!([check(3, 50), check(2, 49)], [None, None]);
-        assert_eq!(check(3, 49), Some(ViolationKind::MetadataLost));
+    fn detects_snapshot_below_high_watermark_at_its_offer() {
+        let snapshot = |end| SnapshotTransfer { node: 1, epoch: 3, end };
+        let mut snapshots = SnapshotChecker::default();
+        for (end, committed) in [(30, 20), (49, 50), (50, 50)] {
+            snapshots.offered(snapshot(end), committed);
+        }
+        let found = [30, 49, 50].map(|end| snapshots.fetched(snapshot(end)).map(|(kind, _)| kind));
+        assert_eq!(found, [None, Some(ViolationKind::MetadataLost), None]);
     }
 }
