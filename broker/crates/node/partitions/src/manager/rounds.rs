@@ -38,6 +38,7 @@ pub(super) fn start(partitions: &Arc<Partitions>, dir: &Arc<LogDir>) {
         files: Files::default(),
         due: Vec::new(),
         syncing: BTreeSet::new(),
+        unrecorded: BTreeSet::new(),
         jobs: FuturesUnordered::new(),
     };
     let run = rounds.run(Arc::downgrade(partitions), Arc::downgrade(dir), Arc::clone(&dir.syncs));
@@ -53,6 +54,8 @@ struct Rounds {
     due: Vec<PartitionKey>,
     /// Replicas that the pool is syncing. They skip rounds until it has finished.
     syncing: BTreeSet<PartitionKey>,
+    /// Replicas whose entry found no room. The next file records their durable end.
+    unrecorded: BTreeSet<PartitionKey>,
     jobs: FuturesUnordered<BoxFuture<'static, Finished>>,
 }
 
@@ -161,7 +164,11 @@ impl Rounds {
                 self.journal.add(log.partition(), &entry).ok().map(|()| entry)
             }
             Some((Room::NextBlock, _)) => return self.due.push(key),
-            Some((Room::NextFile, _)) | None => None,
+            Some((Room::NextFile, _)) => {
+                self.unrecorded.insert(key);
+                None
+            }
+            None => None,
         };
         let needs_sync = plan.needs_sync || (is_wanted && entry.is_none() && is_behind(&replica));
         let mut bytes = Some(replica.take_unsynced_bytes());
@@ -264,7 +271,12 @@ impl Rounds {
                 dir.syncs.set_busy(!self.syncing.is_empty());
                 dir.syncs.progress.notify_waiters();
             }
-            Finished::File(prepared) => self.files.finish(prepared, &mut self.journal),
+            Finished::File(prepared) => {
+                self.files.finish(prepared, &mut self.journal);
+                if self.files.has_spare() {
+                    self.due.extend(std::mem::take(&mut self.unrecorded));
+                }
+            }
         }
     }
 }

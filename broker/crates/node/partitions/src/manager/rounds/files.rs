@@ -15,11 +15,11 @@ use barnabas_storage::journal::{Journal, JournalFile};
 use barnabas_storage::{LogError, Severity};
 use tokio::time::Instant;
 
-use crate::space::FreeSpace;
+use crate::space::{FreeSpace, WritePurpose, fits_in_reserve};
 use crate::{LogDir, PartitionKey, Partitions, Replica};
 
 const FIRST_BYTES: u64 = 1 << 20;
-/// The size on a tiny volume, or on one of unknown size.
+/// The size on a tiny or nearly full volume, or on one of unknown size.
 const BYTES_MIN: u64 = 64 << 10;
 const BYTES_MAX: u64 = 256 << 20;
 /// A file takes at most this fraction of the volume.
@@ -120,6 +120,10 @@ impl Files {
         };
         self.is_running = true;
         Some(Task(kind))
+    }
+
+    pub(super) fn has_spare(&self) -> bool {
+        self.spare.is_some()
     }
 
     pub(super) fn finish(&mut self, prepared: Option<Prepared>, journal: &mut Journal) {
@@ -242,7 +246,14 @@ fn affordable(size: u64, wanted: u64, volume: Capacity) -> u64 {
     let share = if volume.total == u64::MAX { 0 } else { volume.total / VOLUME_SHARE };
     let limited = wanted.min(share.clamp(BYTES_MIN, BYTES_MAX));
     let is_spare = FreeSpace::of(volume).bytes / 4 >= limited.saturating_sub(size);
-    if is_spare { limited.max(size) } else { size }
+    if is_spare {
+        limited.max(size)
+    } else if fits_in_reserve(volume, BYTES_MIN, WritePurpose::Internal) {
+        // Without a journal, recovery could not tell damage from a torn tail.
+        BYTES_MIN.max(size)
+    } else {
+        size
+    }
 }
 
 #[cfg(test)]
@@ -354,7 +365,8 @@ mod tests {
             |total: u64, usable: u64| Capacity { total: total << 20, usable: usable << 20 };
         assert_eq!(affordable(0, FIRST_BYTES, volume(16, 15)), 256 << 10);
         assert_eq!(affordable(0, FIRST_BYTES, volume(1024, 1000)), FIRST_BYTES);
-        assert_eq!(affordable(0, FIRST_BYTES, volume(1024, 17)), 0);
+        assert_eq!(affordable(0, FIRST_BYTES, volume(1024, 17)), BYTES_MIN);
+        assert_eq!(affordable(0, FIRST_BYTES, volume(1024, 8)), 0);
         assert_eq!(affordable(4 << 20, 1 << 30, volume(1024, 1000)), 16 << 20);
         assert_eq!(affordable(4 << 20, 1 << 30, volume(1024, 40)), 4 << 20);
         assert_eq!(affordable(4 << 20, 1 << 30, volume(1 << 20, 1 << 19)), BYTES_MAX);

@@ -54,6 +54,15 @@ fn journal_files(disk: &SimDisk) -> Vec<String> {
     names.filter(|name| name.contains("journal")).collect()
 }
 
+/// Damages the first record. It was synced in place, so the replay does not restore it.
+async fn assert_first_record_is_required(disk: SimDisk) {
+    disk.flip_bit(&Path::new(DIR).join(format!("t-0/{:020}.log", 0)), 70, 0);
+    let partitions = start(&disk, Vec::new());
+    apply(&partitions, DIR_ID, &[2, 1]).await;
+    assert!(partitions.get(&KEY).is_none());
+    assert_eq!(partitions.assignments.take().await[&KEY].directory, Uuid::LOST_DIR);
+}
+
 #[tokio::test]
 async fn committed_records_and_deletions_survive_power_loss() {
     for seed in 0..8 {
@@ -184,13 +193,23 @@ async fn damage_below_durable_end_is_a_loss() {
     let disk = SimDisk::new(0);
     let (partitions, replica) = lead(&disk, &[]).await;
     warm_up(&disk, &partitions, &replica).await;
-    let disk = disk.restart(CrashKind::Kill, 0);
-    // The first record was synced in place, so the replay does not restore it.
-    disk.flip_bit(&Path::new(DIR).join(format!("t-0/{:020}.log", 0)), 70, 0);
-    let partitions = start(&disk, Vec::new());
-    apply(&partitions, DIR_ID, &[2, 1]).await;
-    assert!(partitions.get(&KEY).is_none());
-    assert_eq!(partitions.assignments.take().await[&KEY].directory, Uuid::LOST_DIR);
+    assert_first_record_is_required(disk.restart(CrashKind::Kill, 0)).await;
+}
+
+#[tokio::test]
+async fn nearly_full_volume_records_durable_end_of_its_first_append() {
+    let disk = SimDisk::new(0);
+    // The reserve is 16 MiB.
+    disk.limit_volume(Path::new(DIR), 1 << 30, (16 << 20) + 10_000);
+    let (partitions, replica) = lead(&disk, &[]).await;
+    commit(&partitions, &replica, 10).await;
+    let recorded = async {
+        while replica.log.sync_plan().entry.is_some() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(30), recorded).await.unwrap();
+    assert_first_record_is_required(disk.restart(CrashKind::Kill, 0)).await;
 }
 
 #[tokio::test]
