@@ -272,9 +272,13 @@ impl Rounds {
                 dir.syncs.progress.notify_waiters();
             }
             Finished::File(prepared) => {
+                let has_advanced = prepared.is_some();
                 self.files.finish(prepared, &mut self.journal);
                 if self.files.has_spare() {
                     self.due.extend(std::mem::take(&mut self.unrecorded));
+                } else if has_advanced {
+                    // The file may have filled during this step of a checkpoint.
+                    self.prepare_file(partitions, dir);
                 }
             }
         }
