@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use barnabas_metadata::Image;
 use barnabas_metadata::image::BrokerImage;
 use barnabas_partitions::PartitionKey;
 use barnabas_wire::ErrorCode;
@@ -41,9 +42,12 @@ pub(in crate::api) fn leader_hint(
 /// Whether a client may be ahead of this broker because the partition has an unknown new leader.
 /// Errors that make clients give up or reset their position must then be retriable.
 pub(super) fn may_have_moved(node: &Node, key: &PartitionKey) -> bool {
-    let image = node.cluster.image.load();
+    node.monitoring.health.may_be_deposed() && has_followers(&node.cluster.image.load(), key)
+}
+
+pub(super) fn has_followers(image: &Image, key: &PartitionKey) -> bool {
     let partition = image.topics.by_id(key.topic).and_then(|it| it.partition(key.partition));
-    node.monitoring.health.may_be_deposed() && partition.is_some_and(|it| it.replicas.len() > 1)
+    partition.is_some_and(|it| it.replicas.len() > 1)
 }
 
 /// Returns the distinct leaders' endpoints, converted by `form`. Skips id -1.

@@ -30,7 +30,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use self::deferred::{Deferred, Position, Transaction};
 use self::schemas::{RegistryState, SchemaCheck};
 use self::validation::{BatchValidation, INLINE_COST_MAX, Verdict};
-use super::new_leader;
+use super::new_leader::{self, has_followers};
 use super::wait_limit::wait_limit_ms;
 use crate::access::{Operation, Resource};
 use crate::api::{Reply, RequestContext};
@@ -64,21 +64,7 @@ pub(crate) async fn handle(
     if !(-1..=1).contains(&acks) {
         rejected = rejected.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
     }
-    let mut appends = Appends {
-        node,
-        ctx,
-        acks_all: acks == -1,
-        transaction,
-        pending: Vec::new(),
-        notified: 0,
-        deferred: Vec::new(),
-        deferred_keys: BTreeSet::new(),
-        inline_cost: 0,
-        registry: None,
-        budget: RequestBudget::default(),
-        delay: Duration::ZERO,
-        hangs_up: false,
-    };
+    let mut appends = Appends::new(node, ctx, acks, transaction);
     // Append before the first await, so that pipelined batches keep their order. Only the first
     // batch of a transaction, expensive batches, and those with unknown schema ids or a slow disk
     // wait; later ones queue behind.
@@ -105,6 +91,11 @@ pub(crate) async fn handle(
         let lost = ErrorCode::KAFKA_STORAGE_ERROR;
         response.override_errors(|key| unsynced.contains(key).then_some(lost));
     }
+    // The stall may have begun while the request waited for the disk.
+    if is_resigning(node, acks) {
+        let (image, deposed) = (node.cluster.image.load(), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        response.override_errors(|key| has_followers(&image, key).then_some(deposed));
+    }
     let has_failed = response.has_failed();
     if acks == 0 {
         // As in Apache Kafka, closing the connection makes the client refresh its metadata.
@@ -117,6 +108,12 @@ pub(crate) async fn handle(
     let responses = response.topics.into_iter().map(|(_, topic)| topic).collect();
     let response = ProduceResponse { responses, node_endpoints, ..Default::default() };
     Reply { hang_up: appends.hangs_up, ..Reply::new(response, Vec::new()) }
+}
+
+/// Whether the broker has asked to be fenced, and would acknowledge without its followers. Their
+/// next leader would discard the records.
+fn is_resigning(node: &Node, acks: i16) -> bool {
+    acks == 1 && node.monitoring.health.is_stalled()
 }
 
 /// Per-topic results so far. Keeps topic ids, since a topic may be deleted during the wait.
@@ -195,6 +192,7 @@ struct Appends<'a> {
     node: &'a Arc<Node>,
     ctx: &'a RequestContext,
     acks_all: bool,
+    is_resigning: bool,
     /// The transaction that the records belong to, if any.
     transaction: Option<Transaction>,
     pending: Vec<PendingAppend>,
@@ -216,6 +214,30 @@ struct Appends<'a> {
 }
 
 impl<'a> Appends<'a> {
+    fn new(
+        node: &'a Arc<Node>,
+        ctx: &'a RequestContext,
+        acks: i16,
+        transaction: Option<Transaction>,
+    ) -> Self {
+        Self {
+            node,
+            ctx,
+            acks_all: acks == -1,
+            is_resigning: is_resigning(node, acks),
+            transaction,
+            pending: Vec::new(),
+            notified: 0,
+            deferred: Vec::new(),
+            deferred_keys: BTreeSet::new(),
+            inline_cost: 0,
+            registry: None,
+            budget: RequestBudget::default(),
+            delay: Duration::ZERO,
+            hangs_up: false,
+        }
+    }
+
     /// Wakes the requests waiting on the appends since the previous call.
     fn notify_waiters(&mut self) {
         let first = std::mem::replace(&mut self.notified, self.pending.len());
@@ -294,6 +316,9 @@ impl<'a> Appends<'a> {
     ) -> PartitionProduceResponse {
         let index = data.index;
         let key = PartitionKey { topic, partition: index };
+        if self.is_resigning && has_followers(image, &key) {
+            return failed(index, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
         let exists = image.topics.by_id(topic).is_some_and(|t| t.partition(index).is_some());
         let Some(replica) = self.node.replicas.partitions.get(&key) else {
             let code = if exists {

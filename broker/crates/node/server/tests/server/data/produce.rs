@@ -225,8 +225,8 @@ async fn keeps_order_of_cheap_and_expensive_batches() {
     assert_eq!(offsets, Vec::from_iter(0..12));
 }
 
-#[tokio::test]
-async fn possibly_deposed_leader_gives_retriable_errors() {
+/// Starts a broker whose partition 0 has a second replica, and whose partition 1 has none.
+async fn start_with_follower() -> Broker {
     let server = server::start(2, &[]).await;
     let replicated = PartitionChangeRecord {
         topic_id: TOPIC_ID,
@@ -236,6 +236,30 @@ async fn possibly_deposed_leader_gives_retriable_errors() {
         ..PartitionChangeRecord::default()
     };
     server.commit(&[replicated.into()]).await;
+    server
+}
+
+#[tokio::test]
+async fn stalled_leader_does_not_acknowledge_alone() {
+    let server = start_with_follower().await;
+    let mut client = server.connect().await;
+    let (accepted, rejected) = (ErrorCode::NONE, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    for (stall, partition, acks, expected) in [
+        (Some("stalled"), 0, 1, rejected),
+        (Some("stalled"), 0, -1, accepted),
+        (Some("stalled"), 1, 1, accepted),
+        (None, 0, 1, accepted),
+    ] {
+        server.node.monitoring.health.set_stall(stall);
+        let request = ProduceRequest { acks, ..produce(partition, plain(&server, b"x")) };
+        let response = client.call(12, &request).await;
+        assert_eq!(response.responses[0].partition_responses[0].error_code, expected);
+    }
+}
+
+#[tokio::test]
+async fn possibly_deposed_leader_gives_retriable_errors() {
+    let server = start_with_follower().await;
     let mut client = server.connect().await;
     let batch_at =
         |base_sequence| batch(requests::idempotent(7, base_sequence), server.now_ms(), &[b"x"]);
