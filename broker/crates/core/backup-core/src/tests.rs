@@ -31,6 +31,7 @@ fn segment(offsets: Range<i64>) -> RemoteSegment {
         max_timestamp_ms: 0,
         uploaded_ms: 0,
         epochs: vec![EpochStart { epoch: 0, start_offset: base_offset }],
+        last_batch: None,
         pack: None,
     }
 }

@@ -65,6 +65,7 @@ mod tests {
                 max_timestamp_ms: 0,
                 uploaded_ms: 0,
                 epochs: vec![EpochStart { epoch, start_offset: base_offset }],
+                last_batch: None,
                 pack: None,
             }
         };

@@ -20,4 +20,4 @@ pub use format::FormatError;
 pub use layout::{Committer, ObjectId, ObjectKind, PartitionId};
 pub use lineage::Lineage;
 pub use manifest::{Manifest, ManifestError, ManifestRoot, Page, PageRef};
-pub use segment::{EpochStart, PackSlot, RemoteSegment};
+pub use segment::{BatchId, EpochStart, PackSlot, RemoteSegment};

@@ -17,6 +17,16 @@ pub struct EpochStart {
     pub start_offset: i64,
 }
 
+/// Identifies a batch by its content. Leader epochs repeat if the metadata goes back with the logs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BatchId {
+    /// The batch's base offset.
+    pub offset: i64,
+    /// The CRC in its header.
+    pub crc: u32,
+}
+
 /// The place of a segment in a pack, which is one object with small segments of many partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -54,6 +64,10 @@ pub struct RemoteSegment {
     pub uploaded_ms: i64,
     /// The leader epochs of the offsets in the segment, ascending.
     pub epochs: Vec<EpochStart>,
+    /// The last batch that the cleaner has not rewritten, if one is near the end. Releases before
+    /// 0.6.0 do not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_batch: Option<BatchId>,
     /// Set if a pack replaces the two objects. The committer and nonce of `id` then name the pack.
     /// Only backups reference packs; manifests never do.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -34,6 +34,7 @@ fn segment(base_offset: i64, epoch: i32) -> RemoteSegment {
         max_timestamp_ms: base_offset,
         uploaded_ms: 500,
         epochs: vec![EpochStart { epoch, start_offset: base_offset }],
+        last_batch: None,
         pack: None,
     }
 }

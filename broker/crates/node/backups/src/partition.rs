@@ -7,7 +7,7 @@ use std::sync::Arc;
 use barnabas_backup_core::{BackupPlan, BackupStep, Cut, PACKED_SEGMENT_BYTES, PartitionBackup};
 use barnabas_partitions::{ReadKind, Replica};
 use barnabas_storage::{ExportRequest, Log, LogSlice};
-use barnabas_tiered_storage::{has_rewritten, lineage, partition_id, repair};
+use barnabas_tiered_storage::{has_rewritten, lineage, partition_id, repair, replaced_from};
 use barnabas_tiering::{Committer, Manifest, RemoteSegment};
 
 use crate::error::{BackupError, Result};
@@ -231,11 +231,19 @@ fn snapshot(
     }
     // Reading the log in every generation would keep the files of idle partitions open.
     let suspects = previous.segments.iter().rev().filter(|_| follows_restart);
-    let rewritten = suspects.skip_while(|it| !cut.lineage.contains(it));
     // A restart raises the leader epoch, unless the metadata went back.
     let is_suspect = end.leader_epoch <= previous.leader_epoch;
-    let rewritten: Vec<_> = rewritten.take_while(|it| has_rewritten(log, it, is_suspect)).collect();
+    let mut rewritten = Vec::new();
+    for segment in suspects.skip_while(|it| !cut.lineage.contains(it)) {
+        if !has_rewritten(log, segment, is_suspect)? {
+            break;
+        }
+        rewritten.push(segment);
+    }
     reusable.retain(|it| !rewritten.contains(&it));
+    // The task of tiered storage may not have dropped them yet.
+    let replaced = replaced_from(log, tiered)?.unwrap_or(i64::MAX);
+    let tiered = &tiered[..tiered.partition_point(|it| it.base_offset < replaced)];
     let is_rewritten = !rewritten.is_empty();
     Ok(Some(Snapshot {
         plan: cut.plan(tiered, &reusable, size)?,

@@ -107,6 +107,7 @@ mod tests {
             max_timestamp_ms: 0,
             uploaded_ms: 0,
             epochs: Vec::new(),
+            last_batch: None,
             pack: None,
         });
         let counts = [0, 2, 3, 4].map(|open| gap(10, &[1; 4][..open]).extent(&segments).len());

@@ -6,6 +6,7 @@ use barnabas_partitions::Replica;
 use barnabas_tiering::Manifest;
 
 use crate::bucket::ClusterBucket;
+use crate::content::replaced_from;
 use crate::error::BucketError;
 use crate::local_log::{confirm, lineage, partition_id, release_uploaded};
 use crate::schedule::{Blocker, StepOutcome};
@@ -42,7 +43,14 @@ pub(crate) async fn follow(
         let replica = Arc::clone(replica);
         bucket.blocking(move || replica.forget_remote(epoch)).await?.map_err(BucketError::local)?;
     }
-    release_uploaded(bucket, replica, lineage(&replica.log).common_prefix(segments)).await?;
+    let mut lineage = lineage(&replica.log);
+    // The leader fences the manifest before it drops the segments whose records were replaced.
+    if let Some(manifest) = manifest.clone() {
+        let replica = Arc::clone(replica);
+        let replaced = bucket.blocking(move || replaced_from(&replica.log, manifest.segments()));
+        lineage.end_offset = lineage.end_offset.min(replaced.await??.unwrap_or(i64::MAX));
+    }
+    release_uploaded(bucket, replica, lineage.common_prefix(segments)).await?;
     let has_leader = replica.following().is_some();
     let blocker = (manifest.is_none() && has_leader).then_some(Blocker::Leader);
     Ok(StepOutcome { blocker, ..StepOutcome::default() })

@@ -11,6 +11,7 @@ use barnabas_tiering::plan::{self, LeaderLog, Thresholds, TieringMode};
 use barnabas_tiering::{Manifest, RemoteSegment};
 
 use crate::bucket::ClusterBucket;
+use crate::content::replaced_from;
 use crate::error::BucketError;
 use crate::local_log::{
     confirm, due_segments, end_after_record, lineage, lineage_up_to, partition_id, release_uploaded,
@@ -269,10 +270,13 @@ fn advance_start(
         (false, false) => TieringMode::Disabled,
         (false, true) => TieringMode::DeleteOnDisable,
     };
-    let lineage = match manifest.segments().last() {
+    let mut lineage = match manifest.segments().last() {
         Some(last) => lineage_up_to(log, last)?,
         None => lineage(log),
     };
+    if let Some(offset) = replaced_from(log, manifest.segments())? {
+        lineage.end_offset = lineage.end_offset.min(offset);
+    }
     // The start is read last: a concurrent DeleteRecords must not look like lost records.
     let local_start_offset = log.local_start_offset();
     let snapshot = LeaderLog { start_offset: log.start_offset(), local_start_offset, lineage };

@@ -7,6 +7,7 @@
 
 mod bucket;
 mod claim;
+mod content;
 mod error;
 mod follower;
 mod leader;
@@ -21,9 +22,10 @@ mod service;
 mod tests;
 
 pub use bucket::ClusterBucket;
+pub use content::{has_rewritten, replaced_from};
 pub use error::BucketError;
 pub use leader::leads;
-pub use local_log::{has_rewritten, lineage, partition_id};
+pub use local_log::{lineage, partition_id};
 pub use manifests::ManifestWriter;
 pub use repair::repair;
 pub use service::TieredStorage;

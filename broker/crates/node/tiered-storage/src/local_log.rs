@@ -4,17 +4,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_records::crc::Crc32c;
-use barnabas_records::{BatchHeader, Batches, HEADER_LEN};
+use barnabas_records::{BatchHeader, HEADER_LEN};
 use barnabas_storage::{EpochEntry, Log, ReadRequest};
 use barnabas_tiering::plan::{self, LocalSegment, Thresholds};
 use barnabas_tiering::{EpochStart, Lineage, Manifest, PartitionId, RemoteSegment};
 
 use crate::bucket::ClusterBucket;
 use crate::error::BucketError;
-
-/// The size of each read for a checksum, and of a segment that is cheap to compare.
-const READ_BYTES: usize = 1 << 20;
 
 /// The name of a partition in the bucket.
 pub fn partition_id(key: PartitionKey) -> PartitionId {
@@ -49,62 +45,12 @@ pub(crate) fn end_after_record(replica: &Replica, end: i64) -> Result<Option<i64
     Ok(batch.map(|batch| batch.next_offset()))
 }
 
-/// Whether the log has other records than `segment` at its offsets. Leader epochs miss this if the
-/// cluster metadata went back with the log. Compares the timestamps, and the checksum of a small
-/// segment. If the log `is_suspect`, compares any size and checksum. Blocks on the disk.
-pub fn has_rewritten(log: &Log, segment: &RemoteSegment, is_suspect: bool) -> bool {
-    let offsets = segment.base_offset..segment.end_offset;
-    if segment.log_bytes == 0 {
-        return false;
-    }
-    let last = batch_from(log, offsets.end.saturating_sub(1), log.end_offset()).ok().flatten();
-    let Some(last) = last.filter(|batch| batch.base_offset < offsets.end) else { return false };
-    if last.max_timestamp > segment.max_timestamp_ms {
-        return true;
-    }
-    if offsets.start < log.start_offset().max(log.local_start_offset()) {
-        return false;
-    }
-    match log.size_between(offsets.start, offsets.end) {
-        // Replicas also differ if the topic was compacted earlier.
-        Ok(bytes) if bytes != segment.log_bytes => is_suspect && !log.config().compact,
-        Ok(bytes) if is_suspect || bytes <= READ_BYTES as u64 => {
-            // The cleaner or retention may have changed the log meanwhile.
-            checksum(log, offsets)
-                .is_some_and(|(read, crc)| read == bytes && crc != segment.log_crc)
-        }
-        _ => false,
-    }
-}
-
-/// The size and the CRC-32C of the batches in `offsets`, if they are readable. `None` if the
-/// cleaner has rewritten one, which each replica does differently.
-fn checksum(log: &Log, offsets: Range<i64>) -> Option<(u64, u32)> {
-    let (mut offset, upper) = (offsets.start, offsets.end);
-    let (mut size, mut crc) = (0, Crc32c::default());
-    while offset < upper {
-        let request =
-            ReadRequest { offset, upper, max_bytes: READ_BYTES, min_one: true, aborted: false };
-        let bytes = log.read(&request).ok()?.range?.read().ok()?;
-        let from = offset;
-        // A read can end inside a batch.
-        for batch in Batches::new(bytes).map_while(Result::ok) {
-            batch.verify().ok().filter(|()| {
-                !batch.header.lacks_records() && batch.header.delete_horizon_ms().is_none()
-            })?;
-            crc.update(batch.bytes());
-            size += batch.bytes().len() as u64;
-            offset = batch.header.next_offset();
-        }
-        if offset <= from {
-            return None;
-        }
-    }
-    Some((size, crc.value()))
-}
-
 /// The first batch that has offsets in `offset..upper`.
-fn batch_from(log: &Log, offset: i64, upper: i64) -> Result<Option<BatchHeader>, BucketError> {
+pub(crate) fn batch_from(
+    log: &Log,
+    offset: i64,
+    upper: i64,
+) -> Result<Option<BatchHeader>, BucketError> {
     if offset >= upper {
         return Ok(None);
     }

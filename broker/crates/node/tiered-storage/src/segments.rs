@@ -13,6 +13,7 @@ use barnabas_tiering::{Committer, ObjectId, ObjectKind, PartitionId, RemoteSegme
 use bytes::Bytes;
 
 use crate::bucket::ClusterBucket;
+use crate::content::last_batch;
 use crate::error::BucketError;
 use crate::local_log::epoch_starts;
 
@@ -58,7 +59,9 @@ impl ClusterBucket {
             written => written?,
         };
         store.put(&segment.index_key(), encoded, Condition::None).await?;
-        Ok(RemoteSegment { log_crc, ..segment })
+        let slice = Arc::clone(slice);
+        let last_batch = self.blocking(move || last_batch(&slice)).await??;
+        Ok(RemoteSegment { log_crc, last_batch, ..segment })
     }
 
     /// Reads a slice and its index for a pack, unless they exceed `max_bytes`. The caller must
@@ -78,8 +81,9 @@ impl ClusterBucket {
             return Ok(None);
         }
         let (slice, size) = (Arc::clone(slice), segment.log_bytes as usize);
-        let log = self.blocking(move || slice.read(0, size)).await?.map_err(BucketError::local)?;
-        let segment = RemoteSegment { log_crc: crc32c(&log), ..segment };
+        let (log, last) = self.blocking(move || (slice.read(0, size), last_batch(&slice))).await?;
+        let log = log.map_err(BucketError::local)?;
+        let segment = RemoteSegment { log_crc: crc32c(&log), last_batch: last?, ..segment };
         Ok(Some((segment, [log, index].concat().into())))
     }
 
@@ -154,7 +158,7 @@ impl ClusterBucket {
         Ok(bytes)
     }
 
-    /// A new segment without the checksum of its batches, and its index, which is known to decode.
+    /// A new segment without the checksums of its batches, and its index, which is known to decode.
     fn describe(
         &self,
         partition: PartitionId,
@@ -174,6 +178,7 @@ impl ClusterBucket {
             max_timestamp_ms: index.max_timestamp(),
             uploaded_ms: self.clock.wall_ms(),
             epochs: epoch_starts(&index.own_epochs()),
+            last_batch: None,
             pack: None,
         };
         Ok((segment, encoded))

@@ -71,6 +71,7 @@ pub(crate) fn segment(number: u8) -> RemoteSegment {
         max_timestamp_ms: base_offset,
         uploaded_ms: 100,
         epochs: vec![EpochStart { epoch: number.into(), start_offset: base_offset }],
+        last_batch: None,
         pack: None,
     }
 }

@@ -75,6 +75,7 @@ fn topic(id: Uuid, end_offset: i64) -> TopicBackup {
         max_timestamp_ms: base_offset,
         uploaded_ms: 0,
         epochs: Vec::new(),
+        last_batch: None,
         pack: None,
     };
     let segments = (0..end_offset).map(segment).collect();

@@ -173,13 +173,14 @@ impl Broker {
         Ok(appended.0.first_offset)
     }
 
-    /// Fills the empty log as a follower would, with a record at each offset and leader epoch.
+    /// Appends as a follower would, with a record at each offset and leader epoch. Every broker
+    /// gets the same bytes.
     pub(super) fn replicate(&self, records: &[(i64, i32)]) {
         let (replica, clock) = (self.replica(), self.bucket.clock.as_ref());
         for &(base_offset, partition_leader_epoch) in records {
             let options =
                 BatchOptions { base_offset, partition_leader_epoch, ..Default::default() };
-            let records = self.batch(options).to_bytes();
+            let records = batch_at(0, options).to_bytes();
             let (_, position) = replica.following().unwrap();
             let sent = Replicated {
                 leader_epoch: position.leader_epoch,
@@ -194,9 +195,7 @@ impl Broker {
     }
 
     pub(super) fn batch(&self, options: BatchOptions) -> EncodedBatch {
-        let mut batch = BatchBuilder::new(options);
-        batch.append(self.bucket.clock.wall_ms(), None, Some(&[7; 1000]));
-        batch.build()
+        batch_at(self.bucket.clock.wall_ms(), options)
     }
 
     pub(super) async fn manifest(&self) -> Manifest {
@@ -228,6 +227,12 @@ impl Broker {
         self.image.store(Arc::new(image));
         self.service.metadata_changed();
     }
+}
+
+fn batch_at(timestamp_ms: i64, options: BatchOptions) -> EncodedBatch {
+    let mut batch = BatchBuilder::new(options);
+    batch.append(timestamp_ms, None, Some(&[7; 1000]));
+    batch.build()
 }
 
 fn config(kind: ConfigResourceType, resource: &str, name: &str, value: &str) -> ConfigRecord {

@@ -7,7 +7,7 @@ use barnabas_objects::{Condition, ObjectStore};
 use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader};
 use barnabas_records::{BatchOptions, DeleteHorizon, EncodedBatch, Filtered, filter};
 use barnabas_storage::ExportRequest;
-use barnabas_tiering::{Committer, RemoteSegment};
+use barnabas_tiering::{BatchId, Committer, RemoteSegment};
 
 use super::broker::{Broker, KEY, RESTORED_EPOCH, simulate};
 use super::store::Fault;
@@ -234,15 +234,67 @@ fn keeps_segment_whose_epoch_was_compacted_away_locally() {
 }
 
 #[test]
+fn finds_rewritten_segment_by_its_last_batch() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let same = upload_batch(&broker, broker.batch(BatchOptions::default())).await;
+        let (log, last) = (&broker.replica().log, same.last_batch.unwrap());
+        let is_rewritten = |last_batch, base_offset| {
+            // The other size rules out a comparison of the checksums.
+            let (last_batch, log_bytes) = (Some(last_batch), same.log_bytes + 1);
+            let segment = RemoteSegment { last_batch, base_offset, log_bytes, ..same.clone() };
+            has_rewritten(log, &segment, false).unwrap()
+        };
+        let other = BatchId { crc: !last.crc, ..last };
+        assert!(!is_rewritten(last, same.base_offset));
+        assert!(is_rewritten(other, same.base_offset));
+        assert!(!is_rewritten(other, 0), "only the bucket has the first records");
+    });
+}
+
+#[test]
+fn replica_that_went_back_with_its_epochs_replaces_lost_segments() {
+    simulate(|store| async move {
+        let (old, new) = (Broker::start(&store, 0).await, Broker::start(&store, 0).await);
+        for broker in [&old, &new] {
+            broker.assign(vec![2, 1], 1).await;
+            broker.replicate(&[(0, 1), (1, 1)]);
+        }
+        // The logs get different records in the same epoch.
+        old.lead(2).await;
+        old.produce(4);
+        new.assign(vec![2, 1], 2).await;
+        new.replicate(&[(2, 2), (3, 2), (4, 2), (5, 2)]);
+        wait(2).await;
+        let lost = old.manifest().await.segments().to_vec();
+        assert_eq!(lost.len(), 5);
+
+        for _ in 0..3 {
+            new.replica().apply_retention(0).unwrap();
+            wait(61).await;
+            assert_eq!(new.replica().log.local_start_offset(), 2, "a follower keeps its records");
+        }
+
+        old.assign(vec![2, 1], 3).await;
+        new.lead(3).await;
+        wait(2).await;
+        let segments = new.manifest().await.segments().to_vec();
+        let are_kept: Vec<_> = segments.iter().map(|it| lost.contains(it)).collect();
+        assert_eq!(are_kept, [true, true, false, false, false]);
+    });
+}
+
+#[test]
 fn finds_rewritten_segment_by_timestamp_size_or_checksum() {
     simulate(|store| async move {
         let broker = tiered(&store).await;
         let same = upload_batch(&broker, broker.batch(BatchOptions::default())).await;
+        let same = RemoteSegment { last_batch: None, ..same };
         let log = &broker.replica().log;
         let is_rewritten = |edit: fn(&mut RemoteSegment)| {
             let mut segment = same.clone();
             edit(&mut segment);
-            [false, true].map(|is_suspect| has_rewritten(log, &segment, is_suspect))
+            [false, true].map(|is_suspect| has_rewritten(log, &segment, is_suspect).unwrap())
         };
         assert_eq!(is_rewritten(|_| {}), [false, false]);
         assert_eq!(is_rewritten(|it| it.max_timestamp_ms -= 1), [true, true]);
@@ -263,7 +315,7 @@ fn other_delete_horizon_is_no_rewrite() {
         let Ok(Filtered::Rewritten(cleaned)) = cleaned else { panic!("{cleaned:?}") };
         let segment = upload_batch(&broker, cleaned).await;
         let of_other_replica = RemoteSegment { log_crc: !segment.log_crc, ..segment };
-        assert!(!has_rewritten(&broker.replica().log, &of_other_replica, true));
+        assert!(!has_rewritten(&broker.replica().log, &of_other_replica, true).unwrap());
     });
 }
 

@@ -25,6 +25,7 @@ fn segment() -> RemoteSegment {
         max_timestamp_ms: 0,
         uploaded_ms: 0,
         epochs: Vec::new(),
+        last_batch: None,
         pack: None,
     }
 }
