@@ -56,7 +56,8 @@ impl<'a> Team<'a> {
             "storedBytes": "100Mi",
             "sharedProducerByteRate": PRODUCER_BYTE_RATE,
             "sharedConsumerByteRate": "1Mi",
-            "sharedRequestPercentage": 5,
+            // The everyday applications take up to 5 % of a debug build's thread.
+            "sharedRequestPercentage": 12,
         });
         let spec = json!({"topicPrefixes": [prefix], "allowTopicAdmin": true, "limits": limits});
         tenant.grant(prefix, spec)?;
