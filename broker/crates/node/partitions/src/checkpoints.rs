@@ -22,6 +22,7 @@ pub(super) struct Checkpoints {
     dir: PathBuf,
     state: DiskMutex<CheckpointState>,
     were_absent: bool,
+    were_unreadable: bool,
 }
 
 #[derive(Debug)]
@@ -69,20 +70,31 @@ pub(super) struct Revision(u64);
 
 impl Checkpoints {
     pub(super) fn load(disk: Arc<dyn Disk>, dir: &Path) -> Result<Self, DiskError> {
-        let load = |kind: OffsetCheckpoint| -> Result<CheckpointFile, DiskError> {
-            let offsets = kind.load(disk.as_ref(), dir)?;
-            Ok(CheckpointFile { offsets, stale: BTreeSet::new(), unwritten: false, digest: None })
+        let load = |kind: OffsetCheckpoint| kind.load(disk.as_ref(), dir);
+        let cache = |offsets: Option<Offsets>| CheckpointFile {
+            offsets: offsets.unwrap_or_default(),
+            stale: BTreeSet::new(),
+            unwritten: false,
+            digest: None,
         };
+        let recovery_points = load(OffsetCheckpoint::RecoveryPoint)?;
+        let were_unreadable = recovery_points.is_none();
         let state = CheckpointState {
-            recovery_points: load(OffsetCheckpoint::RecoveryPoint)?,
-            log_starts: load(OffsetCheckpoint::LogStart)?,
-            high_watermarks: load(OffsetCheckpoint::Replication)?,
-            cleaned: load(OffsetCheckpoint::Cleaner)?,
+            recovery_points: cache(recovery_points),
+            log_starts: cache(load(OffsetCheckpoint::LogStart)?),
+            high_watermarks: cache(load(OffsetCheckpoint::Replication)?),
+            cleaned: cache(load(OffsetCheckpoint::Cleaner)?),
             revision: 0,
         };
         let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
         let were_absent = disk.metadata(&file)?.is_none();
-        Ok(Self { disk, dir: dir.to_path_buf(), state: DiskMutex::new(state), were_absent })
+        let (dir, state) = (dir.to_path_buf(), DiskMutex::new(state));
+        Ok(Self { disk, dir, state, were_absent, were_unreadable })
+    }
+
+    /// Whether the recovery point file was missing or damaged at the start.
+    pub(super) fn were_unreadable(&self) -> bool {
+        self.were_unreadable
     }
 
     /// Whether the directory had no recovery point file at the start: it was new, or wiped.

@@ -120,7 +120,9 @@ impl LogDir {
         let discovered = list_partitions(disk.as_ref(), path, &entries)?;
         let checkpoints = Arc::new(Checkpoints::load(Arc::clone(&disk), path)?);
         let has_crashed = clean_shutdown.is_none() && !discovered.partitions.is_empty();
-        let old_journals = OldJournals::replay(&disk, path, &entries, &checkpoints, has_crashed)?;
+        let logs = discovered.partitions.keys().cloned();
+        let old_journals =
+            OldJournals::replay(&disk, path, &entries, logs, &checkpoints, has_crashed)?;
         let name = path.file_name().map_or_default(|name| name.to_string_lossy());
         Ok(Self {
             threads: DiskThreads::start(&name, threads).map_err(OpenDirError::Threads)?,

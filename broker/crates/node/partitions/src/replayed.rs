@@ -24,11 +24,12 @@ pub(super) struct OldJournals {
 
 impl OldJournals {
     /// Replays the journals among `entries`. After a crash, also syncs the volume if possible,
-    /// because the logs may have records that are only in the page cache.
+    /// because the directory's `logs` may have records that are only in the page cache.
     pub(super) fn replay(
         disk: &Arc<dyn Disk>,
         dir: &Path,
         entries: &[Entry],
+        logs: impl Iterator<Item = TopicPartition>,
         checkpoints: &Checkpoints,
         has_crashed: bool,
     ) -> Result<Self, DiskError> {
@@ -48,6 +49,10 @@ impl OldJournals {
                 Err(error) => tracing::warn!(%partition, %error, "failed to replay the journal"),
                 Ok(_) => {}
             }
+        }
+        // The journal drops a log's durable end once the recovery point has reached it.
+        if checkpoints.were_unreadable() || !journals.is_complete() {
+            journals.set_incomplete(logs);
         }
         match journals.store_verdict() {
             // A full volume must still start. This process reports the verdict in any case.

@@ -46,9 +46,9 @@ fn read(disk: &SimDisk, dir: &Path) {
         assert_eq!(MetaProperties::load(disk, dir).ok().flatten(), Some(meta));
     }
     for checkpoint in [OffsetCheckpoint::RecoveryPoint, OffsetCheckpoint::Replication] {
-        if let Ok(offsets) = checkpoint.load(disk, dir) {
+        if let Ok(Some(offsets)) = checkpoint.load(disk, dir) {
             assert!(checkpoint.store(disk, dir, &offsets).is_ok());
-            assert_eq!(checkpoint.load(disk, dir).ok(), Some(offsets));
+            assert_eq!(checkpoint.load(disk, dir).ok().flatten(), Some(offsets));
         }
     }
     if let Ok(Some(metadata)) = PartitionMetadata::load(disk, dir) {

@@ -39,25 +39,19 @@ impl OffsetCheckpoint {
         }
     }
 
-    /// Reads the file. A missing or malformed file is treated as empty, the latter with a warning,
-    /// because these offsets are only optimizations or lower bounds.
+    /// Reads the file; `None` if it is missing, has no content or is malformed.
     ///
     /// # Errors
     ///
     /// Fails on a disk error.
-    pub fn load(self, disk: &dyn Disk, dir: &Path) -> Result<Offsets, DiskError> {
+    pub fn load(self, disk: &dyn Disk, dir: &Path) -> Result<Option<Offsets>, DiskError> {
         let path = dir.join(self.file_name());
-        let Some(content) = read_file(disk, &path, BYTES_MAX)? else {
-            return Ok(Offsets::new());
+        // Apache Kafka creates the file before it has anything to write.
+        let content = read_file(disk, &path, BYTES_MAX)?.filter(|content| !content.is_empty());
+        let warn = |error: &CheckpointError| {
+            tracing::warn!(%error, path = %path.display(), "ignoring a malformed checkpoint");
         };
-        match parse(&content) {
-            Ok(offsets) => Ok(offsets),
-            Err(error) => {
-                let path = path.display();
-                tracing::warn!(%error, %path, "ignoring a malformed checkpoint");
-                Ok(Offsets::new())
-            }
-        }
+        Ok(content.and_then(|content| parse(&content).inspect_err(warn).ok()))
     }
 
     /// Replaces the file; durable on return.
@@ -71,11 +65,7 @@ impl OffsetCheckpoint {
     }
 }
 
-pub(crate) fn parse(content: &[u8]) -> Result<Offsets, CheckpointError> {
-    // Apache Kafka creates the file before it has anything to write.
-    if content.is_empty() {
-        return Ok(Offsets::new());
-    }
+fn parse(content: &[u8]) -> Result<Offsets, CheckpointError> {
     // Consecutive entries of a topic share its name.
     let mut topic: Arc<str> = Arc::default();
     let entries = checkpoint::entries(content)?.enumerate().map(|(number, line)| {

@@ -63,26 +63,21 @@ fn offset_checkpoint_matches_kafka_format() {
     let checkpoint = OffsetCheckpoint::RecoveryPoint;
     checkpoint.store(&disk, Path::new("/d"), &offsets).unwrap();
     assert_eq!(text(&disk, checkpoint.file_name()), "0\n2\na.b-c 3 12\nz 0 0\n");
-    assert_eq!(checkpoint.load(&disk, Path::new("/d")).unwrap(), offsets);
+    assert_eq!(checkpoint.load(&disk, Path::new("/d")).unwrap(), Some(offsets));
 }
 
 #[test]
-fn accepts_empty_offset_checkpoint() {
-    assert_eq!(super::offsets::parse(b""), Ok(Offsets::new()));
-}
-
-#[test]
-fn malformed_offset_checkpoints_count_as_empty() {
+fn malformed_offset_checkpoints_count_as_missing() {
     let good = "0\n1\nt 0 7\n";
     let file = OffsetCheckpoint::LogStart;
     let load = |content: &str| {
         let disk = disk_with(file.file_name(), content.as_bytes());
         file.load(&disk, Path::new("/d")).unwrap()
     };
-    assert_eq!(load(good).len(), 1);
+    assert_eq!(load(good).unwrap().len(), 1);
     let bad = ["", "1\n0\n", "0\n2\nt 0 7\n", "0\n1\nt 0\n", "0\n1\nt x 7\n", "0\n1\nt 0 7", "\0"];
     for content in bad {
-        assert_eq!(load(content), Offsets::new(), "{content:?}");
+        assert_eq!(load(content), None, "{content:?}");
     }
 }
 

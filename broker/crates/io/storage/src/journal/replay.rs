@@ -100,6 +100,19 @@ impl Replayed {
         self.is_complete
     }
 
+    /// Declares that the durable ends of these logs are unknown. Each then counts among
+    /// [`Replayed::partitions`], so that its end is stored before the verdict is removed.
+    pub fn set_incomplete(&mut self, logs: impl Iterator<Item = TopicPartition>) {
+        for partition in logs {
+            self.logs.entry(partition).or_default();
+            self.is_complete = false;
+        }
+        if !self.is_complete && self.is_empty() {
+            // Names the file of the verdict.
+            self.generations.insert(0);
+        }
+    }
+
     /// Makes an incomplete replay known to later processes. Call it before any log is opened, which
     /// replaces a missing marker and so removes the evidence.
     ///

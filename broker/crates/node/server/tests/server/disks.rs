@@ -426,7 +426,7 @@ async fn lowers_recovery_point_before_truncation() {
     assert!(replica.truncate(1, broker.node.clock.as_ref()).is_err());
     broker.disk.heal();
     let stored = OffsetCheckpoint::RecoveryPoint.load(&broker.disk, Path::new("/a")).unwrap();
-    assert_eq!(stored.get(replica.log.partition()), Some(&1));
+    assert_eq!(stored.unwrap().get(replica.log.partition()), Some(&1));
     broker.stop().await;
 }
 

@@ -125,7 +125,7 @@ pub(super) fn small_segments() -> LogConfig {
 pub(super) fn reopen(disk: &SimDisk) -> Result<Log, LogError> {
     let partition = TopicPartition::new("topic", 0);
     let load = |checkpoint: OffsetCheckpoint| -> Result<i64, LogError> {
-        let offsets = checkpoint.load(disk, Path::new(DIR))?;
+        let offsets = checkpoint.load(disk, Path::new(DIR))?.unwrap_or_default();
         Ok(offsets.get(&partition).copied().unwrap_or(0))
     };
     let mut options = options(LOG_DIR);

@@ -186,7 +186,7 @@ async fn startup_prunes_checkpoints_of_unassigned_partitions() {
     let disk = without_partition_directory().await;
     register(&start(&disk)).await;
     let offsets = OffsetCheckpoint::RecoveryPoint.load(&disk, Path::new("/data")).unwrap();
-    assert!(offsets.is_empty());
+    assert!(offsets.unwrap().is_empty());
 }
 
 #[tokio::test]

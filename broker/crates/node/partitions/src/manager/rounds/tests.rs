@@ -3,7 +3,7 @@ use std::sync::atomic::Ordering;
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_replication::{FetchPosition, LeaderEpoch};
-use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
+use barnabas_storage::disk::{CrashKind, Fault, FaultKind, write_atomically};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
 
@@ -223,6 +223,32 @@ async fn durable_end_outlives_the_journal_that_recorded_it() {
     let disk = disk.restart(CrashKind::Kill, 0);
     disk.flip_bit(&Path::new(DIR).join(format!("t-0/{:020}.log", 0)), 70, 0);
     assert_eq!(lead(&disk, &[]).await.1.log.end_offset(), end);
+}
+
+#[tokio::test]
+async fn recovery_is_incomplete_until_lost_recovery_points_are_stored_again() {
+    let checkpoint = Path::new(DIR).join("recovery-point-offset-checkpoint");
+    for content in [None, Some(""), Some("0\n1\n")] {
+        let disk = SimDisk::new(0);
+        let (partitions, replica) = lead(&disk, &[]).await;
+        commit(&partitions, &replica, 10).await;
+        partitions.close(1).await.unwrap();
+        let mut disk = disk.restart(CrashKind::Kill, 0);
+        match content {
+            Some(text) => write_atomically(&disk, &checkpoint, text.as_bytes(), true).unwrap(),
+            None => disk.remove_file(&checkpoint).unwrap(),
+        }
+        for _ in 0..2 {
+            let unregistered = start(&disk, Vec::new());
+            apply(&unregistered, DIR_ID, &[1]).await;
+            assert!(!unregistered.dirs()[0].has_recovered_crash());
+            disk = disk.restart(CrashKind::Kill, 0);
+        }
+        let _registered = lead(&disk, &[]).await;
+        let disk = disk.restart(CrashKind::Kill, 0);
+        assert_eq!(journal_files(&disk), [""; 0]);
+        assert_first_record_is_required(disk).await;
+    }
 }
 
 #[tokio::test]
