@@ -55,7 +55,10 @@ fn replica_moves_survive_restart() {
     let path = dir.path().join("b").display().to_string();
     let topics =
         vec![AlterReplicaLogDirTopic { name: TOPIC.to_owned(), partitions: vec![0, 1, 2, 3, 9] }];
-    let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path, topics }] };
+    let request = AlterReplicaLogDirsRequest {
+        dirs: vec![AlterReplicaLogDir { path, topics }],
+        ..Default::default()
+    };
     let response = client.call_latest(&request).results.remove(0);
     let codes: Vec<_> = response.partitions.iter().map(|response| response.error_code).collect();
     assert_eq!(codes[..4], [ErrorCode::NONE; 4]);

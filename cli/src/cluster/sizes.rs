@@ -59,9 +59,8 @@ mod tests {
         let replica = |(partition_index, partition_size, is_future_key)| DescribeLogDirsPartition {
             partition_index,
             partition_size,
-            offset_lag: 0,
             is_future_key,
-            uploaded_size: 0,
+            ..DescribeLogDirsPartition::default()
         };
         let response = |id: i32, replicas: &[(i32, i64, bool)]| {
             let partitions = replicas.iter().copied().map(replica).collect();

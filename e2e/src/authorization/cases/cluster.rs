@@ -53,6 +53,7 @@ pub(super) fn rows() -> Vec<Row> {
                     .map(|name| AlterReplicaLogDirTopic { name, partitions: vec![0] })
                     .into(),
             }],
+            ..Default::default()
         }),
         row(&[(Alter, Cluster)], |_| UnregisterBrokerRequest { broker_id: BROKER }),
         row(&[(Alter, Cluster)], |_| UnregisterControllerRequest { controller_id: BROKER }),

@@ -133,7 +133,7 @@ fn describe_log_dirs_5() {
         partition_size: 9,
         offset_lag: 1,
         is_future_key: true,
-        uploaded_size: 0,
+        ..Default::default()
     };
     let topic =
         describe_log_dirs::DescribeLogDirsTopic { name: "t".into(), partitions: vec![partition] };

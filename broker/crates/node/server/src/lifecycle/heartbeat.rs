@@ -279,6 +279,7 @@ impl HeartbeatSender {
             full_log_dirs: space.full,
             spacious_log_dirs: space.spacious,
             tenant_usage,
+            damaged_partitions: Vec::new(),
         };
         match self.node.cluster.controller.call(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {

@@ -6,6 +6,22 @@ use crate::{ApiKey, ErrorCode, Message, Request};
 #[message(versions = "1-2", flexible = "2+")]
 pub struct AlterReplicaLogDirsRequest {
     pub dirs: Vec<AlterReplicaLogDir>,
+    /// Barnabas extension: replicas to verify now. DescribeLogDirs shows the progress.
+    #[field(versions = "2+", tag = 20_000)]
+    pub verify: Vec<AlterReplicaLogDirTopic>,
+    /// Barnabas extension: lost offsets to give up, so that readers can pass them.
+    #[field(versions = "2+", tag = 20_001)]
+    pub skip: Vec<SkippedOffsets>,
+}
+
+/// A range that DescribeLogDirs reports as lost.
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct SkippedOffsets {
+    pub topic: String,
+    pub partition: i32,
+    pub start_offset: i64,
+    /// Exclusive.
+    pub end_offset: i64,
 }
 
 impl Request for AlterReplicaLogDirsRequest {

@@ -26,6 +26,15 @@ pub struct BrokerHeartbeatRequest {
     /// Barnabas extension: the tenants' usage in the partitions that the broker leads.
     #[field(versions = "0+", tag = 20_002, ignorable)]
     pub tenant_usage: Vec<TenantTallies>,
+    /// Barnabas extension: the replicas with damaged records.
+    #[field(versions = "0+", tag = 20_003, ignorable)]
+    pub damaged_partitions: Vec<DamagedPartition>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct DamagedPartition {
+    pub topic_id: Uuid,
+    pub partition: i32,
 }
 
 /// A tenant's usage, with one element per measured quantity.

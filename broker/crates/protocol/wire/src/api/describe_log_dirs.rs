@@ -58,6 +58,25 @@ pub struct DescribeLogDirsPartition {
     /// copy, because it is in tiered storage.
     #[field(versions = "2+", tag = 20_000, ignorable)]
     pub uploaded_size: i64,
+    /// Barnabas extension: the damage that awaits its repair, by ascending offset.
+    #[field(versions = "2+", tag = 20_001, ignorable)]
+    pub damage: Vec<DamagedOffsets>,
+    /// Barnabas extension: the segments that this process has repaired.
+    #[field(versions = "2+", tag = 20_002, ignorable)]
+    pub repairs: i32,
+    /// Barnabas extension: the bytes that a requested verification has yet to read. 0 once it is
+    /// complete, and -1 if it has failed or this process was not asked for one.
+    #[field(versions = "2+", tag = 20_003, default = -1, ignorable)]
+    pub unverified_size: i64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Message)]
+pub struct DamagedOffsets {
+    pub start_offset: i64,
+    /// Exclusive.
+    pub end_offset: i64,
+    /// Every replica in the ISR and the ELR has answered that it has no intact copy.
+    pub is_lost: bool,
 }
 
 impl DescribeLogDirsPartition {

@@ -26,6 +26,9 @@ pub struct FetchRequest {
     pub forgotten_topics_data: Vec<ForgottenTopic>,
     #[field(versions = "11+", ignorable, text)]
     pub rack_id: String,
+    /// Barnabas extension: a broker reads like a consumer, to repair its own replica.
+    #[field(versions = "15+", tag = 20_000, ignorable)]
+    pub is_repair: bool,
 }
 
 impl Request for FetchRequest {
@@ -120,6 +123,9 @@ pub struct PartitionData {
     /// Barnabas extension, for followers: the lowest `cleaned_offset` of all assigned replicas.
     #[field(versions = "15+", tag = 20_000, default = -1, ignorable)]
     pub removal_bound: i64,
+    /// Barnabas extension, for repairs: the fetch offset is damaged, up to this offset.
+    #[field(versions = "15+", tag = 20_001, default = -1, ignorable)]
+    pub damage_end_offset: i64,
     pub aborted_transactions: Option<Vec<AbortedTransaction>>,
     #[field(versions = "11+", default = -1)]
     pub preferred_read_replica: i32,

@@ -95,6 +95,7 @@ fn current(
         offset_lag: (replica.high_watermark() - stats.end_offset).max(0),
         is_future_key: false,
         uploaded_size: uploaded_size(replicas, replica).unwrap_or(0),
+        ..DescribeLogDirsPartition::default()
     }
 }
 
@@ -112,7 +113,7 @@ fn future(moving: &MoveStatus) -> DescribeLogDirsPartition {
         partition_size: i64::try_from(moving.size).unwrap_or(i64::MAX),
         offset_lag: moving.offset_lag,
         is_future_key: true,
-        uploaded_size: 0,
+        ..DescribeLogDirsPartition::default()
     }
 }
 

@@ -62,7 +62,10 @@ async fn moves_of_replicas_to_another_directory_are_audited() {
         path: path.into(),
         topics: vec![AlterReplicaLogDirTopic { name: TOPIC.into(), partitions: vec![1, 99] }],
     };
-    let request = AlterReplicaLogDirsRequest { dirs: vec![dir("/data"), dir("/ghost")] };
+    let request = AlterReplicaLogDirsRequest {
+        dirs: vec![dir("/data"), dir("/ghost")],
+        ..Default::default()
+    };
     broker.call(newest::<AlterReplicaLogDirsRequest>(), &request).await;
     assert_audited(&log, "AlterReplicaLogDirs", "/data: t-1");
 }

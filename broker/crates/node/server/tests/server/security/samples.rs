@@ -303,7 +303,7 @@ fn cluster(key: ApiKey, version: i16) -> Option<Frame> {
                 alter_replica_log_dirs::AlterReplicaLogDirTopic { name, partitions: vec![0] };
             let (path, topics) = ("/data".to_owned(), vec![topic]);
             let dirs = vec![alter_replica_log_dirs::AlterReplicaLogDir { path, topics }];
-            encode(version, &AlterReplicaLogDirsRequest { dirs })
+            encode(version, &AlterReplicaLogDirsRequest { dirs, ..Default::default() })
         }
         ApiKey::ElectLeaders => {
             let topic = TOPIC.to_owned();
