@@ -95,6 +95,7 @@ pub(crate) fn intervals(config: &BrokerConfig) -> Result<Intervals, SettingsErro
         high_watermark: ms("replica.high.watermark.checkpoint.interval.ms")?,
         recovery_point: ms("log.flush.offset.checkpoint.interval.ms")?,
         log_start: ms("log.flush.start.offset.checkpoint.interval.ms")?,
+        scrub: ms("barnabas.log.scrub.interval.ms")?,
     })
 }
 

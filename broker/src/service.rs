@@ -14,7 +14,7 @@ use barnabas_metadata::LiveConfig;
 use barnabas_net::{BoundListener, ListenerRole, Listening};
 use barnabas_oauth::own_token::OwnTokens;
 use barnabas_oauth::token_keys::TokenKeysReader;
-use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, maintain};
+use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, maintain, scrub};
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::{self, inherit};
 use barnabas_server::access::{AllowAll, Authorizer, StandardAuthorizer};
@@ -326,6 +326,7 @@ fn serve(
 fn spawn_background_tasks(tasks: &mut JoinSet<()>, node: &Arc<Node>, intervals: Intervals) {
     for dir in node.replicas.partitions.dirs() {
         let partitions = Arc::clone(&node.replicas.partitions);
+        tasks.spawn(inherit(scrub(Arc::clone(&partitions), Arc::clone(dir), intervals.scrub)));
         tasks.spawn(inherit(maintain(partitions, Arc::clone(dir), intervals)));
     }
     tasks.spawn(inherit(clean_logs(Arc::clone(&node.replicas.partitions))));

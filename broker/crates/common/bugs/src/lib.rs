@@ -183,6 +183,10 @@ pub enum Bug {
     ReadUnstable,
     /// A transaction marker may not use the reserve of a full volume.
     RejectMarkersWhenFull,
+    /// A repair leaves the cleaner checkpoint, so that a restored value outlives its tombstone.
+    RepairWithoutCleaning,
+    /// A repair drops the damaged records.
+    RepairWithoutRecords,
     /// The journal replays records that a truncation has removed.
     ReplayTruncated,
     /// A node replays a metadata log whose start no snapshot covers.
@@ -199,6 +203,8 @@ pub enum Bug {
     ReuseSchemaIds,
     /// A re-elected controller reuses topic ids.
     ReuseTopicIds,
+    /// Records from the disk are sent without a check.
+    ServeUnverified,
     /// A starting broker acts on stale metadata.
     ShowPastMetadata,
     /// A consumer resumes from an offset that a pending transaction will replace.
@@ -316,6 +322,8 @@ impl Bug {
         Self::ReadUncommitted,
         Self::ReadUnstable,
         Self::RejectMarkersWhenFull,
+        Self::RepairWithoutCleaning,
+        Self::RepairWithoutRecords,
         Self::ReplayTruncated,
         Self::ReplayWithoutSnapshot,
         Self::ReuseEpochs,
@@ -324,6 +332,7 @@ impl Bug {
         Self::ReuseRestoredProducerIds,
         Self::ReuseSchemaIds,
         Self::ReuseTopicIds,
+        Self::ServeUnverified,
         Self::ShowPastMetadata,
         Self::ShowUnstableOffsets,
         Self::SkipBackupTail,

@@ -114,9 +114,12 @@ impl Controller {
                     .replicas
                     .first()
                     .is_some_and(|&id| id != partition.leader && is_settled(id))
-                    && !self.is_preferred_full(partition)
             },
-            |_, _, change, _| change.election(Election::Preferred).build(),
+            |_, _, change, partition| {
+                let key = (change.topic_id, change.partition_id);
+                let is_fit = self.preferred_handicap(key, partition).is_none();
+                is_fit.then(|| change.election(Election::Preferred).build())?
+            },
             None,
         );
         records.truncate(CHANGES_PER_RUN_MAX);

@@ -1,4 +1,4 @@
-//! Free space in the log directories of brokers, as their heartbeats report it.
+//! Free space and damage in the log directories of brokers, as their heartbeats report it.
 //!
 //! The reports are not metadata: a new active controller gets them with the next heartbeats. A
 //! broker that reports nothing, such as an older one, is neither full nor known to have space.
@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_metadata::image::{ClusterImage, PartitionImage};
 use barnabas_wire::Uuid;
-use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
+use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, DamagedPartition};
 
 /// Maximum number of directories kept from each list in a heartbeat.
 const DIRS_MAX: usize = 1_024;
@@ -25,6 +25,7 @@ struct Report {
     /// Each full directory, with the time since which it has been continuously reported as full.
     full_since_ms: BTreeMap<Uuid, u64>,
     spacious: BTreeSet<Uuid>,
+    damaged: BTreeSet<(Uuid, i32)>,
 }
 
 impl SpaceReports {
@@ -36,7 +37,9 @@ impl SpaceReports {
             let since_ms = earlier.as_ref().and_then(|report| report.full_since_ms.get(dir));
             (*dir, since_ms.copied().unwrap_or(now_ms))
         };
+        let damaged = request.damaged_partitions.iter().take(DamagedPartition::LIMIT);
         let report = Report {
+            damaged: damaged.map(|it| (it.topic_id, it.partition)).collect(),
             broker_epoch: request.broker_epoch,
             received_ms: now_ms,
             full_since_ms: request.full_log_dirs.iter().take(DIRS_MAX).map(since).collect(),
@@ -50,6 +53,11 @@ impl SpaceReports {
         self.brokers.retain(|id, report| {
             cluster.broker(*id).is_some_and(|broker| broker.epoch == report.broker_epoch)
         });
+    }
+
+    /// Whether the broker's replica has known damage; `None` before its first report.
+    pub(crate) fn is_damaged(&self, partition: (Uuid, i32), broker: i32) -> Option<bool> {
+        Some(self.brokers.get(&broker)?.damaged.contains(&partition))
     }
 
     /// When the directory of the broker's replica became full, if it is full.

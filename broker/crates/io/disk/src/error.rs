@@ -23,6 +23,10 @@ pub(super) const READ_CACHED: &str = "read cached data of";
 /// `ENFILE` and `EMFILE`: too many open files, in the system or in the process.
 const FD_LIMIT_ERRORS: [i32; 2] = [23, 24];
 
+/// `EIO`, and what Linux returns for a medium error or a wrong checksum: `ENODATA`, `EBADMSG` and
+/// `EILSEQ`.
+pub(super) const MEDIUM_ERRORS: [i32; 4] = [5, 61, 74, 84];
+
 /// The implication of a failed operation for its volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Severity {
@@ -63,6 +67,13 @@ impl DiskError {
     #[must_use]
     pub fn is_not_found(&self) -> bool {
         self.source.kind() == io::ErrorKind::NotFound
+    }
+
+    /// Whether the device could not return the requested sectors.
+    #[must_use]
+    pub fn is_unreadable(&self) -> bool {
+        let code = self.source.raw_os_error();
+        self.operation == "read" && code.is_some_and(|code| MEDIUM_ERRORS.contains(&code))
     }
 
     /// Whether the file exceeds the reader's size limit.

@@ -92,11 +92,13 @@ pub trait Disk: Debug + Send + Sync {
     }
 }
 
-/// How to open a file. All modes allow reads, and all except `Read` allow writes.
+/// How to open a file. All modes allow reads, and all except the first two allow writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
     /// Existing file, reads only.
     Read,
+    /// Like `Read`, and bypasses the page cache where the file system allows it.
+    Uncached,
     /// Existing file.
     Write,
     /// Existing file, or a new empty one.

@@ -12,8 +12,8 @@ use rustix::io::{Errno, retry_on_intr};
 use super::error::{READ_CACHED, is_fd_exhaustion};
 use super::page_cache::{self, CacheReader, Readahead};
 use super::{
-    Capacity, Disk, DiskError, DiskFile, Entry, Lock, LockGuard, Metadata, OpenFiles, OpenMode,
-    ReadMode,
+    Capacity, DIRECT_ALIGNMENT, Disk, DiskError, DiskFile, Entry, Lock, LockGuard, Metadata,
+    OpenFiles, OpenMode, ReadMode,
 };
 
 /// Linux's limit on the slices of one vectored write.
@@ -75,7 +75,7 @@ impl Disk for RealDisk {
 
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
         let flags = match mode {
-            OpenMode::Read => OFlags::RDONLY,
+            OpenMode::Read | OpenMode::Uncached => OFlags::RDONLY,
             OpenMode::Write => OFlags::RDWR,
             OpenMode::Create | OpenMode::Direct => OFlags::RDWR | OFlags::CREATE,
             OpenMode::Truncate => OFlags::RDWR | OFlags::CREATE | OFlags::TRUNC,
@@ -83,7 +83,7 @@ impl Disk for RealDisk {
         let file = open_with_retry(|| open_file(path, flags));
         let file = file.map_err(|error| DiskError::new("open", path, error))?;
         #[cfg(target_os = "linux")]
-        if mode == OpenMode::Direct {
+        if matches!(mode, OpenMode::Direct | OpenMode::Uncached) {
             // The file stays buffered where the flag is not supported.
             let _ = rustix::fs::fcntl_setfl(&file, OFlags::DIRECT);
         }
@@ -92,6 +92,7 @@ impl Disk for RealDisk {
             file: Arc::new(file),
             readahead: Readahead::default(),
             cache: CacheReader::default(),
+            is_uncached: mode == OpenMode::Uncached,
         }))
     }
 
@@ -188,11 +189,35 @@ struct RealFile {
     file: Arc<File>,
     readahead: Readahead,
     cache: CacheReader,
+    is_uncached: bool,
 }
 
 impl RealFile {
     fn failed(&self, operation: &'static str, error: impl Into<io::Error>) -> DiskError {
         DiskError::new(operation, &self.path, error.into())
+    }
+
+    /// Reads whole blocks into aligned memory, as direct I/O requires.
+    fn read_aligned(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        let skip = (position % DIRECT_ALIGNMENT as u64) as usize;
+        let (start, len) = (position - skip as u64, skip + buffer.len());
+        let mut memory = vec![0; len + 2 * DIRECT_ALIGNMENT];
+        let padding = memory.as_ptr().align_offset(DIRECT_ALIGNMENT);
+        let blocks = &mut memory[padding..][..len.next_multiple_of(DIRECT_ALIGNMENT)];
+        let read = self.or_buffered(|| self.file.read_at(blocks, start))?.clamp(skip, len);
+        buffer[..read - skip].copy_from_slice(&blocks[skip..read]);
+        Ok(read - skip)
+    }
+
+    /// Some file systems accept direct I/O, but need a larger alignment.
+    fn or_buffered<T>(&self, mut attempt: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+        attempt().or_else(|error| {
+            if error.kind() != io::ErrorKind::InvalidInput {
+                return Err(error);
+            }
+            rustix::fs::fcntl_setfl(&*self.file, OFlags::empty())?;
+            attempt()
+        })
     }
 }
 
@@ -218,7 +243,12 @@ impl DiskFile for RealFile {
             return read.map_err(|error| self.failed(READ_CACHED, error));
         }
         loop {
-            match self.file.read_at(buffer, position) {
+            let read = if self.is_uncached {
+                self.read_aligned(buffer, position)
+            } else {
+                self.file.read_at(buffer, position)
+            };
+            match read {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 result => return result.map_err(|error| self.failed("read", error)),
             }
@@ -227,14 +257,7 @@ impl DiskFile for RealFile {
 
     fn write_at(&self, slices: &[IoSlice<'_>], mut position: u64) -> Result<(), DiskError> {
         if let [only] = slices {
-            let written = self.file.write_all_at(only, position).or_else(|error| {
-                // Some file systems accept direct I/O, but need a larger alignment.
-                if error.kind() != io::ErrorKind::InvalidInput {
-                    return Err(error);
-                }
-                rustix::fs::fcntl_setfl(&*self.file, OFlags::empty())?;
-                self.file.write_all_at(only, position)
-            });
+            let written = self.or_buffered(|| self.file.write_all_at(only, position));
             return written.map_err(|error| self.failed("write", error));
         }
         // A single batch needs no allocation.

@@ -1,7 +1,7 @@
 //! Partition logs in Apache Kafka's file formats, on top of the [`Disk`] trait.
 //!
 //! * [`disk`]: file handling over a real or simulated disk.
-//! * [`log`]: a partition's log: append, read, flush, truncate, retention, recovery.
+//! * [`log`]: a partition's log: append, read, flush, truncate, retention, recovery, repair.
 //! * [`journal`]: makes small appends to many logs durable with one write.
 //! * [`cleaner`]: compaction policy.
 //! * [`directory`]: the files and directory names of a log directory.
@@ -30,10 +30,11 @@ pub use self::epoch::{EpochEnd, EpochEntry};
 pub use self::index::AbortedTxn;
 pub use self::log::{
     AppendError, AppendInfo, Appended, CleanError, CleanOptions, Cleaned, Copied, CopyError,
-    ExportRequest, LocalRetention, Log, LogConfig, LogError, LogSlice, LogStats, OpenOptions, Pace,
-    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, SyncPlan, TimestampOffset,
+    DamageListener, DamagedSegment, ExportRequest, IntactCopy, LocalRetention, Log, LogConfig,
+    LogError, LogSlice, LogStats, OpenOptions, Pace, ReadError, ReadRequest, ReadResult, Repair,
+    RepairError, RepairStep, ScannedDir, Scrubbed, SegmentInfo, SyncPlan, TimestampOffset,
 };
 pub use self::marker::Marker;
 pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};
-pub use self::segment::FileRange;
+pub use self::segment::{Boundary, FileRange};
 pub use self::slice::{SliceChunk, SliceIndex, SliceIndexError};

@@ -100,14 +100,22 @@ pub(crate) struct ListedSegment {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fingerprint {
     pub(crate) size: u64,
-    crc: u32,
+    pub(crate) crc: u32,
 }
 
 impl Fingerprint {
     /// Reads a file that is smaller than a segment.
     pub(crate) fn of(disk: &dyn Disk, path: &Path) -> Result<Self, DiskError> {
-        let content = read_file(disk, path, u32::MAX.into())?.unwrap_or_default();
-        Ok(Self { size: content.len() as u64, crc: crc32c(&content) })
+        Ok(Self::of_bytes(&read_file(disk, path, u32::MAX.into())?.unwrap_or_default()))
+    }
+
+    pub(crate) fn of_bytes(content: &[u8]) -> Self {
+        Self { size: content.len() as u64, crc: crc32c(content) }
+    }
+
+    /// Both fields as one number, for the name of a file.
+    pub(crate) fn digest(self) -> i64 {
+        (self.size << 32 | u64::from(self.crc)).cast_signed()
     }
 }
 

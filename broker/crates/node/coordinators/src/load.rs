@@ -17,14 +17,10 @@ pub(super) const BATCH_MAX_BYTES: usize = 100 << 20;
 pub(super) enum LoadError {
     #[error(transparent)]
     Batch(#[from] BatchError),
-    #[error("the batch at offset {offset} is corrupt: {error}")]
-    Corrupt { offset: i64, error: BatchError },
     #[error(transparent)]
     Disk(#[from] DiskError),
     #[error("unexpected end of log at offset {0}")]
     Gap(i64),
-    #[error("the batch after offset {0} is corrupt: its offsets are out of order")]
-    Order(i64),
     #[error(transparent)]
     Read(#[from] ReadError),
 }
@@ -34,11 +30,7 @@ impl LoadError {
     pub(super) fn disk(&self) -> Option<&DiskError> {
         match self {
             Self::Disk(error) | Self::Read(ReadError::Disk(error)) => Some(error),
-            Self::Batch(_)
-            | Self::Corrupt { .. }
-            | Self::Gap(_)
-            | Self::Order(_)
-            | Self::Read(_) => None,
+            Self::Batch(_) | Self::Gap(_) | Self::Read(_) => None,
         }
     }
 }
@@ -58,10 +50,7 @@ impl<C: Core> Loaded<C> {
     /// Replays the rest of the log, up to its current end.
     pub(super) fn load(mut self, log: &Log, buffer_bytes: usize) -> Result<Self, LoadError> {
         let (start, end) = (log.start_offset(), log.end_offset());
-        let mut next = self.end_offset.max(start);
-        for_each_batch(log, next..end, buffer_bytes, |batch| {
-            check(batch, &(next..end))?;
-            next = batch.header.next_offset();
+        for_each_batch(log, self.end_offset.max(start)..end, buffer_bytes, |batch| {
             let is_skipped = is_seeded(Bug::LoadOffsetsInPart) && batch.header.next_offset() == end;
             if batch.header.is_control() {
                 end_transaction(&mut self.core, batch)?;
@@ -101,22 +90,11 @@ pub(super) fn for_each_batch(
     Ok(())
 }
 
-/// Checks that a batch is intact and ends within the `unread` offsets. The CRC does not cover the
-/// base offset, and one that is too high would make the load skip the batches below it.
-fn check(batch: &RecordBatch, unread: &Range<i64>) -> Result<(), LoadError> {
-    let offset = batch.header.base_offset;
-    batch.verify().map_err(|error| LoadError::Corrupt { offset, error })?;
-    if !unread.contains(&batch.header.last_offset()) {
-        return Err(LoadError::Order(unread.start - 1));
-    }
-    Ok(())
-}
-
-/// Reads batches from `offset`. Returns `None` if there are none below `end`.
+/// Reads verified batches from `offset`. Returns `None` if there are none below `end`.
 fn read(log: &Log, offset: i64, end: i64, max_bytes: usize) -> Result<Option<Bytes>, LoadError> {
     let request = ReadRequest { offset, max_bytes, upper: end, min_one: true, aborted: false };
     let range = log.read(&request)?.range;
-    Ok(range.map(|range| range.read()).transpose()?)
+    Ok(range.map(|range| log.load(&range)).transpose()?)
 }
 
 /// Applies the transaction markers of a control batch.
@@ -151,27 +129,4 @@ fn replay<C: Core>(
         );
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use barnabas_records::{BatchBuilder, BatchOptions};
-
-    use super::*;
-
-    #[test]
-    fn rejects_batch_outside_unread_offsets() {
-        let mut builder = BatchBuilder::new(BatchOptions::default());
-        builder.append(0, Some(b"a"), None);
-        builder.append(0, Some(b"b"), None);
-        let mut encoded = builder.build();
-        encoded.set_base_offset(5);
-        let batch = RecordBatch::parse(&encoded.to_bytes()).unwrap();
-        for unread in [0..7, 5..9, 6..7] {
-            check(&batch, &unread).unwrap();
-        }
-        for unread in [0..6, 7..9] {
-            assert!(matches!(check(&batch, &unread), Err(LoadError::Order(_))));
-        }
-    }
 }

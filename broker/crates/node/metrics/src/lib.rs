@@ -12,6 +12,7 @@ mod cleaner;
 mod clients;
 mod controller;
 mod coordinators;
+mod damage;
 mod gauges;
 mod http_api;
 mod lag;
@@ -55,6 +56,7 @@ pub use controller::unclean_elections;
 pub use coordinators::{
     CoordinatorMetrics, GroupTotals, ShardEpoch, TopologyDescriptionCounters, TransactionTotals,
 };
+pub use damage::DamageMetrics;
 pub use gauges::Gauges;
 pub use http_api::HttpApiMetrics;
 pub use lag::{GroupLag, HighWatermarks, LagMeter, LagMetrics, PartitionLag, TopicLag};
@@ -91,6 +93,8 @@ pub struct Metrics {
     pub gauges: Gauges,
     /// Replication metrics.
     pub replicas: ReplicaMetrics,
+    /// Damaged records and their repair.
+    pub damage: DamageMetrics,
     /// REST proxy records and consumer instances.
     pub rest_proxy: RestProxyMetrics,
     /// Log compaction metrics.
@@ -143,6 +147,7 @@ impl Metrics {
             requests: RequestMetrics::new(&registry),
             gauges: Gauges::new(&registry),
             replicas: ReplicaMetrics::new(&registry),
+            damage: DamageMetrics::new(&registry),
             rest_proxy: RestProxyMetrics::new(&registry),
             cleaner: CleanerMetrics::new(&registry),
             access: AccessMetrics::new(&registry),

@@ -2,14 +2,14 @@
 //! goes through the log directory's [`ReadQueue`], with no lock held.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use barnabas_quotas::Reader;
 use barnabas_replication::NodeId;
-use barnabas_runtime::Clock;
 use barnabas_runtime::network::{FileSlice, Pager};
-use barnabas_storage::FileRange;
+use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::disk::ReadMode;
+use barnabas_storage::{Boundary, FileRange};
 use futures::future::{BoxFuture, try_join_all};
 
 use crate::prefetch::{Claim, Extent};
@@ -36,13 +36,15 @@ impl Replica {
         Box::pin(dir.reads.run(reader, 0, move || replica.read(&params))).await
     }
 
-    /// Reads located records into memory and releases their file, without blocking the thread.
+    /// Verifies located records, reads them into memory and releases their file, without blocking
+    /// the thread.
     ///
     /// # Errors
     ///
-    /// Fails on a disk error, or with `NotLeader` if the log was truncated since the lookup.
+    /// Fails on damage or a disk error, or with `NotLeader` if the log was truncated since the
+    /// lookup.
     pub async fn load(
-        &self,
+        self: &Arc<Self>,
         read: &mut ReadResult,
         reader: &Reader,
         clock: &dyn Clock,
@@ -51,8 +53,8 @@ impl Replica {
         let bytes = match range.read_cached(|| clock.wall_ms()).transpose() {
             Some(cached) => cached.map_err(PartitionError::from),
             None => {
-                let (dir, cold) = (self.dir(), range.clone());
-                let job = move || Ok(cold.read_with(ReadMode::Exact)?);
+                let (dir, replica, cold) = (self.dir(), Arc::clone(self), range.clone());
+                let job = move || Ok(replica.log.load(&cold)?);
                 Box::pin(dir.reads.run(reader, range.len(), job)).await
             }
         };
@@ -75,8 +77,8 @@ impl Replica {
         dir.reads.search(reader, move || search(&replica)).await
     }
 
-    /// Located records as a slice that is paged in while it is sent. `None` unless they are in a
-    /// file of the operating system.
+    /// Located records as a slice that is paged in and verified while it is sent. `None` unless
+    /// they are in a file of the operating system.
     #[must_use]
     pub fn file_slice(
         self: &Arc<Self>,
@@ -92,6 +94,7 @@ impl Replica {
             truncations: read.truncations,
             reader: reader.clone(),
             clock: Arc::clone(clock),
+            verified: Mutex::new(None),
         });
         Some(FileSlice { file, position: range.position(), len: range.len(), pager: Some(pager) })
     }
@@ -147,8 +150,21 @@ impl Replica {
             let located = replica.locate(&params, &Reader::Background).await;
             if let Some(range) = located.ok().and_then(|read| read.range) {
                 let _ = page_in(&replica.dir().reads, &range, &Reader::Background).await;
+                let _ = replica.verify_range(&range, None, range.len(), &Reader::Background).await;
             }
         })
+    }
+
+    /// Runs [`Log::verify`](barnabas_storage::Log::verify) on bytes that were just paged in.
+    async fn verify_range(
+        self: &Arc<Self>,
+        range: &FileRange,
+        from: Option<Boundary>,
+        len: usize,
+        reader: &Reader,
+    ) -> Result<Option<Boundary>, PartitionError> {
+        let (dir, replica, range) = (self.dir(), Arc::clone(self), range.clone());
+        dir.reads.run(reader, 0, move || Ok(replica.log.verify(&range, from, len)?)).await
     }
 
     /// After a truncation, a located range may hold another leader's records.
@@ -166,8 +182,11 @@ async fn page_in(
     for skip in (0..range.len()).step_by(CHUNK) {
         let chunk = range.slice(skip, CHUNK);
         reads.push(queue.run(reader, chunk.len(), move || {
-            chunk.read_with(ReadMode::Exact)?;
-            Ok(())
+            match chunk.read_with(ReadMode::Exact) {
+                // The verification reports damage, and any error that lasts.
+                Err(error) if chunk.is_verified() => Err(error.into()),
+                _ => Ok(()),
+            }
         }));
     }
     try_join_all(reads).await.map(drop)
@@ -180,6 +199,23 @@ struct RangePager {
     truncations: u64,
     reader: Reader,
     clock: Arc<dyn Clock>,
+    /// Where the verification of the next window starts.
+    verified: Mutex<Option<Boundary>>,
+}
+
+impl RangePager {
+    async fn prepare(&self, skip: usize, len: usize) -> Result<(), PartitionError> {
+        let (window, replica) = (self.range.slice(skip, len), &self.replica);
+        if !window.is_cached() {
+            page_in(&replica.dir().reads, &window, &self.reader).await?;
+        } else if window.is_verified() {
+            return Ok(());
+        }
+        let from = *self.verified.lock().unpoisoned();
+        let next = replica.verify_range(&self.range, from, skip + len, &self.reader).await?;
+        *self.verified.lock().unpoisoned() = next;
+        Ok(())
+    }
 }
 
 impl Pager for RangePager {
@@ -193,12 +229,7 @@ impl Pager for RangePager {
 
     fn page_in(self: Arc<Self>, skip: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async move {
-            let (window, replica) = (self.range.slice(skip, len), &self.replica);
-            let loaded = if window.is_cached() {
-                Ok(())
-            } else {
-                page_in(&replica.dir().reads, &window, &self.reader).await
-            };
+            let (loaded, replica) = (self.prepare(skip, len).await, &self.replica);
             replica.check_not_truncated(self.truncations).and(loaded).map_err(|error| {
                 if error.is_internal() {
                     tracing::error!(partition = %replica.key, %error, "failed to read records");

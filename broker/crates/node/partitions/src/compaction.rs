@@ -147,7 +147,7 @@ impl Partitions {
             }
             _ => false,
         };
-        if is_transient || replica.is_offline() {
+        if is_transient || replica.is_offline() || replica.log.is_damaged() {
             self.cleaner.logs().deferred.insert(replica.key);
             tracing::warn!(topic, partition, %error, "failed to compact a log; will retry");
         } else if self.cleaner.logs().uncleanable.insert(replica.key) {

@@ -18,6 +18,9 @@ pub enum PartitionError {
     /// The leader's log is empty, and may have to continue after records in the bucket.
     #[error("the leader has not read the partition's manifest in the bucket yet")]
     AwaitsManifest,
+    /// A truncation needs earlier records, which are damaged.
+    #[error("the truncation waits for the repair of earlier records")]
+    AwaitsRepair,
     /// Remote records cannot be read (Kafka: `KAFKA_STORAGE_ERROR`, which clients retry).
     #[error("failed to read from the bucket: {0}")]
     Bucket(Arc<str>),
@@ -80,7 +83,8 @@ impl PartitionError {
             Self::Log(LogError::OutOfRange { .. }) | Self::OutOfRange => {
                 ErrorCode::OFFSET_OUT_OF_RANGE
             }
-            Self::Bucket(_)
+            Self::AwaitsRepair
+            | Self::Bucket(_)
             | Self::NoBucket
             | Self::Log(_)
             | Self::NoSpace
@@ -113,8 +117,14 @@ impl PartitionError {
         matches!(self, Self::NoSpace) || self.disk().is_some_and(DiskError::is_full)
     }
 
-    /// Whether this is a broker-side error that the caller should log. Full and offline directories
-    /// and the bucket are excluded because they log their own state.
+    /// Whether the requested records are damaged.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Read(ReadError::Corrupt { .. }))
+    }
+
+    /// Whether this is a broker-side error that the caller should log. Damaged logs, full and
+    /// offline directories and the bucket are excluded because they log their own state.
     #[must_use]
     pub fn is_internal(&self) -> bool {
         let already_logged = matches!(
@@ -127,7 +137,7 @@ impl PartitionError {
         let code = self.code();
         let fails =
             matches!(code, ErrorCode::KAFKA_STORAGE_ERROR | ErrorCode::UNKNOWN_SERVER_ERROR);
-        fails && !already_logged && !self.is_out_of_space()
+        fails && !already_logged && !self.is_out_of_space() && !self.is_damage()
     }
 }
 
@@ -155,8 +165,7 @@ fn append_code(error: &AppendError) -> ErrorCode {
 
 fn read_code(error: &ReadError) -> ErrorCode {
     match error {
-        ReadError::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
-        ReadError::Disk(_) => ErrorCode::KAFKA_STORAGE_ERROR,
+        ReadError::Corrupt { .. } | ReadError::Disk(_) => ErrorCode::KAFKA_STORAGE_ERROR,
         ReadError::OutOfRange { .. } => ErrorCode::OFFSET_OUT_OF_RANGE,
         ReadError::Remote { .. } => ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE,
         _ => ErrorCode::UNKNOWN_SERVER_ERROR,

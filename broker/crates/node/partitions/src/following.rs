@@ -227,7 +227,15 @@ impl Replica {
     pub(super) fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         let before = self.log.end_offset();
         let high_watermark = self.high_watermark();
-        let result = self.truncate(self.truncation_point(offset), clock);
+        let mut offset = self.truncation_point(offset);
+        while let Some(damage) = self.log.damage_below_cut(offset)? {
+            // A cut at the damage would also remove records that may be committed.
+            if damage.end <= high_watermark.min(offset) || self.core().is_in_isr() {
+                return Err(PartitionError::AwaitsRepair);
+            }
+            offset = self.truncation_point(damage.start);
+        }
+        let result = self.truncate(offset, clock);
         // Update even on failure: the truncation may have succeeded and only the checkpoint failed.
         let end = self.log.end_offset();
         let mut core = self.lock_and_notify();

@@ -34,6 +34,8 @@ pub struct Intervals {
     pub recovery_point: Duration,
     /// `log.flush.start.offset.checkpoint.interval.ms`.
     pub log_start: Duration,
+    /// `barnabas.log.scrub.interval.ms`.
+    pub scrub: Duration,
 }
 
 impl Default for Intervals {
@@ -43,6 +45,7 @@ impl Default for Intervals {
             high_watermark: Duration::from_secs(5),
             recovery_point: Duration::from_secs(60),
             log_start: Duration::from_secs(60),
+            scrub: Duration::from_hours(7 * 24),
         }
     }
 }

@@ -35,8 +35,8 @@ use unopened::Unopened;
 
 use crate::moves::Moves;
 use crate::{
-    Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey,
-    RemoteLog, Replica, Settings, UsageLimits, Waiters,
+    Assignments, Cleaner, CleanerSettings, DamagedReplicas, ImageBrokers, IsrChanges, LogDir,
+    PartitionKey, RemoteLog, Replica, Settings, UsageLimits, Waiters,
 };
 
 /// The partitions of one broker.
@@ -61,6 +61,8 @@ pub struct Partitions {
     pub assignments: Assignments,
     /// Compaction.
     pub cleaner: Cleaner,
+    /// Damage, its repair, and requested verifications.
+    pub damage: Arc<DamagedReplicas>,
     /// The tenants' usage and its limits.
     pub usage: Arc<UsageLimits>,
     /// Replica moves between log directories.
@@ -96,6 +98,7 @@ impl Partitions {
         Self {
             node_id: replication.node.0,
             cleaner: Cleaner::new(CleanerSettings::new(&static_config)),
+            damage: Arc::new(DamagedReplicas::new(Arc::clone(&metrics))),
             usage: Arc::new(UsageLimits::new(Arc::clone(&metrics))),
             waiters: Arc::new(Waiters::new(Arc::clone(&clock))),
             clock,
@@ -184,7 +187,7 @@ impl Partitions {
         }
     }
 
-    fn is_closing(&self) -> bool {
+    pub(super) fn is_closing(&self) -> bool {
         self.closing.load(Ordering::SeqCst)
     }
 

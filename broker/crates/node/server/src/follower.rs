@@ -1,4 +1,4 @@
-//! Replication tasks: replica fetchers and ISR maintenance.
+//! Replication tasks: replica fetchers, ISR maintenance and repairs.
 
 mod alter;
 mod bootstrap;
@@ -6,6 +6,7 @@ mod durable;
 mod failure;
 mod fetch;
 mod queries;
+mod repair;
 mod reset;
 mod run;
 mod stall;
@@ -18,5 +19,10 @@ use crate::node::Node;
 
 /// Runs the broker's replication tasks. Drop the future before closing the logs.
 pub async fn replicate(node: Arc<Node>) {
-    tokio::join!(run::run(&node), alter::send(&node), watch::watch_followers(&node));
+    tokio::join!(
+        run::run(&node),
+        alter::send(&node),
+        watch::watch_followers(&node),
+        repair::run(&node)
+    );
 }

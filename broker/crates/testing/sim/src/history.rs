@@ -23,7 +23,7 @@ mod value;
 mod violation;
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard};
 
@@ -55,9 +55,6 @@ pub use violation::{Violation, ViolationKind};
 
 /// Maximum violations kept per simulation. The earliest are the most useful.
 const VIOLATIONS_MAX: usize = 20;
-
-/// Partition and base offset of a batch with an injected bit flip.
-pub type FlippedBatch = (Partition, i64);
 
 /// The history of one simulation.
 #[derive(Debug)]
@@ -105,8 +102,6 @@ pub struct Counts {
     pub committed_transactions: u64,
     /// Transactions whose commit was never requested or was permanently rejected.
     pub aborted_transactions: u64,
-    /// Batches with a wrong checksum that were fetched.
-    pub damaged: u64,
     /// Access checks against brokers with current ACLs.
     pub accesses: u64,
     /// Schemas whose registration was acknowledged.
@@ -292,29 +287,10 @@ impl History {
         if self.guarantees.durable { state.partition_mut(partition).end() } else { 0 }
     }
 
-    /// Records a fetched batch with an invalid checksum.
-    pub fn corrupt_batch(&self, partition: &Partition, base: i64, end: i64) {
-        let mut state = self.state();
-        self.trace.event(|| format!("{partition} has a corrupt batch at {base}"));
-        state.counts.damaged += 1;
-        state.partition_mut(partition).corrupt_batch(base, end);
-    }
-
-    /// Checks that every corrupt batch is explained by an injected bit flip.
-    pub fn check_corruption(&self, flipped: &BTreeSet<FlippedBatch>) {
-        let mut state = self.state();
-        let mut findings = Vec::new();
-        for (partition, log) in &state.partitions {
-            let unexplained =
-                log.corrupt_batches().filter(|base| !flipped.contains(&(partition.clone(), *base)));
-            findings.extend(
-                unexplained
-                    .map(|base| format!("{partition} is corrupt at {base} without a bit flip")),
-            );
-        }
-        for text in findings {
-            state.report(ViolationKind::Damaged, text);
-        }
+    /// Reports a fetched batch with an invalid checksum.
+    pub fn corrupt_batch(&self, partition: &Partition, base: i64) {
+        let text = format!("a consumer got a corrupt batch of {partition} at {base}");
+        self.violation(ViolationKind::Damaged, text);
     }
 
     /// Checks the final full read of a partition, after all faults have ended.

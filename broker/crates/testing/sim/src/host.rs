@@ -3,7 +3,6 @@
 mod exit;
 mod volumes;
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -21,10 +20,8 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::clock::SimClock;
-use crate::history::FlippedBatch;
 use crate::network::{CLIENT_PORT, SimNetwork, address_of};
 use crate::random::Random;
-use crate::rot::flip;
 use crate::scenario::Layout;
 use crate::store::SimStore;
 use crate::trace::Trace;
@@ -59,8 +56,6 @@ pub struct Host {
     pub clock: Arc<SimClock>,
     /// Injected disk latency.
     pub disk_delay_ms: Arc<AtomicU64>,
-    /// Batches in which bits have flipped on its disk.
-    pub flipped: BTreeSet<FlippedBatch>,
     /// Whether a fault has removed or changed single files.
     pub has_damaged_files: bool,
     /// How often the host's metadata log was replaced by an empty one.
@@ -112,7 +107,6 @@ impl Host {
             disk,
             clock: Arc::new(SimClock::new(world.start)),
             disk_delay_ms: Arc::default(),
-            flipped: BTreeSet::new(),
             world: world.clone(),
             has_damaged_files: false,
             metadata_losses: 0,
@@ -277,11 +271,11 @@ impl Host {
         }
     }
 
-    /// Flips a bit in an eligible batch, if there is one.
-    pub fn rot(&mut self, random: &Random) {
-        if let Some(flipped) = flip(&self.disk, &self.layout.log_dirs, random) {
-            self.event(&format!("has a bit flipped in {} at {}", flipped.0, flipped.1));
-            self.flipped.insert(flipped);
+    /// Records damage to its logs, if there was any.
+    pub fn record_rot(&mut self, rot: Option<String>) {
+        if let Some(rot) = rot {
+            self.event(&format!("is damaged: {rot}"));
+            self.has_damaged_files = true;
         }
     }
 

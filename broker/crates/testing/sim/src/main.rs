@@ -29,7 +29,6 @@ struct Summary {
     committed: u64,
     committed_transactions: u64,
     aborted_transactions: u64,
-    damaged: u64,
     accesses: u64,
     schemas: u64,
     remote_segments: u64,
@@ -152,7 +151,6 @@ impl Summary {
         self.committed += outcome.counts.committed;
         self.committed_transactions += outcome.counts.committed_transactions;
         self.aborted_transactions += outcome.counts.aborted_transactions;
-        self.damaged += outcome.counts.damaged;
         self.accesses += outcome.counts.accesses;
         self.schemas += outcome.counts.schemas;
         self.remote_segments += outcome.counts.remote_segments;

@@ -24,6 +24,7 @@ use crate::cluster::Cluster;
 use crate::history::History;
 use crate::host::Host;
 use crate::random::Random;
+use crate::rot;
 use crate::scenario::{FaultTarget, SCHEMAS_TOPIC, Scenario, Traffic};
 use action::FaultAction;
 use file_fault::FileFault;
@@ -33,7 +34,7 @@ use split_votes::SplitVotes;
 
 /// A scheduled disk crash occurs within this many operations.
 const CRASH_WITHIN: u64 = 200;
-/// Maximum number of bits flipped at once.
+/// Maximum number of places that are damaged at once.
 const FLIPS_MAX: u64 = 12;
 /// Maximum free bytes left on a filled volume.
 const SPACE_MAX: u64 = 200_000;
@@ -117,11 +118,6 @@ impl Nemesis {
             tokio::time::sleep(POLL_INTERVAL).await;
             self.reap_exited(cluster).await;
             self.handle_offline_dirs(cluster);
-            if self.healed_at.is_some() {
-                for host in &mut cluster.hosts {
-                    self.maintenance.replace_corrupt_logs(host);
-                }
-            }
             let now = Instant::now();
             while let Some(entry) = self.due.first_entry().filter(|entry| entry.key().0 <= now) {
                 let recovery = entry.remove();
@@ -246,6 +242,7 @@ impl Nemesis {
                 });
                 self.schedule(10..8_000, Recovery::Start(index));
             }
+            FaultAction::Rot => self.rot(cluster, index),
             FaultAction::KillCoordinator => {
                 // Discard the previously observed coordinator.
                 let _ = cluster.world().network.coordinator();
@@ -348,12 +345,21 @@ impl Nemesis {
             }
             FaultAction::LoseVolume => self.lose_volume(host, index),
             FaultAction::CorruptFiles => self.inject_file_fault(host, index),
-            FaultAction::Rot => {
-                for _ in 0..self.random.within(1..FLIPS_MAX + 1) {
-                    host.rot(&self.random);
-                }
-            }
             _ => unreachable!("{action:?} is not a disk fault"),
+        }
+    }
+
+    /// Damages the victim's logs, and sometimes other places of another host's.
+    fn rot(&self, cluster: &mut Cluster, victim: usize) {
+        let hosts = &mut cluster.hosts;
+        for _ in 0..self.random.within(1..FLIPS_MAX + 1) {
+            let index = self.random.index(hosts.len());
+            let (index, rot) = if index == victim || self.random.chance(0.5) {
+                (victim, rot::damage(&hosts[victim], &self.random))
+            } else {
+                (index, rot::damage_copied(hosts, index, &self.random))
+            };
+            hosts[index].record_rot(rot);
         }
     }
 

@@ -118,8 +118,8 @@ impl Observer {
 
     /// Compares the replicas of each partition below their lowest high watermark.
     pub fn compare(&self, cluster: &Cluster, history: &History) {
-        let find_corruption = contents::find_corruption(cluster, &self.newest);
-        for (kind, text) in contents::compare(cluster).into_iter().chain(find_corruption) {
+        let corrupt = contents::find_corrupt_batch(cluster);
+        for (kind, text) in contents::compare(cluster).into_iter().chain(corrupt) {
             history.violation(kind, text);
         }
     }
@@ -147,7 +147,17 @@ impl Observer {
             let led = replicas.filter(|it| it.leading_epoch().is_some() && !it.is_offline());
             let led = led.map(|it| (it.key, (it.last_stable_offset(), it.log.end_offset())));
             let metadata_end = node.cluster.image.load().provenance.end_offset();
-            (id, NodeState { metadata_end, led: led.collect() })
+            let known = node.replicas.partitions.damaged().pop().map(|it| it.log.dir());
+            let host = cluster.hosts.iter().find(|host| host.id == id && host.has_damaged_files);
+            let damaged = known.or_else(|| {
+                let disk = &host?.disk;
+                node.replicas
+                    .partitions
+                    .all()
+                    .iter()
+                    .find_map(|it| crate::rot::find_damage(disk, it))
+            });
+            (id, NodeState { metadata_end, led: led.collect(), damaged })
         };
         progress::unmet_condition(
             goal,

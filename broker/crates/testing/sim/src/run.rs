@@ -229,9 +229,7 @@ impl Run<'_> {
         if self.scenario.bucket().is_some() && !self.history.violations().is_empty() {
             return;
         }
-        let flipped = cluster.hosts.iter().flat_map(|host| &host.flipped);
-        let partitions = flipped.map(|(partition, _)| partition.clone()).collect();
-        let mut exempt = Exemptions { partitions, brokers: nemesis.impaired() };
+        let mut exempt = Exemptions { brokers: nemesis.impaired() };
         if !exempt.brokers.is_empty() {
             self.await_recovery(cluster, &mut nemesis, observer, &exempt).await;
             nemesis.lift(cluster);
@@ -245,7 +243,7 @@ impl Run<'_> {
                 Box::pin(self.check_bucket(cluster, &mut nemesis, observer)).await;
             }
             let image = Arc::clone(observer.newest());
-            let probed = Box::pin(self.probe(self.router(cluster), &image, &exempt));
+            let probed = Box::pin(self.probe(self.router(cluster), &image));
             self.watch_during(cluster, &mut nemesis, observer, probed).await;
             self.history.check_metadata(observer.newest());
             self.finish_creations(creations, observer.newest());
@@ -253,8 +251,6 @@ impl Run<'_> {
         clients.background.shutdown().await;
         observer.observe(cluster, self.history);
         observer.compare(cluster, self.history);
-        let flipped = cluster.hosts.iter().flat_map(|host| host.flipped.iter().cloned()).collect();
-        self.history.check_corruption(&flipped);
     }
 
     /// Runs the nemesis and the observer until the deadline.

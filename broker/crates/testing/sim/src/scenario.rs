@@ -477,9 +477,12 @@ impl Scenario {
         let node_settings =
             node_settings.chain(registry).map(|(name, value)| (name.to_owned(), value));
         let identity = self.faults.access.then(|| identity::settings(broker));
+        // The victim's repairs then bring back values that it has removed.
+        let cleans_late = self.faults.rot && self.workload.compaction && id != self.victim;
         node_settings
             .chain(identity.into_iter().flatten())
             .chain(self.settings.iter().cloned())
+            .chain(cleans_late.then(|| ("log.cleaner.backoff.ms".into(), "8000".into())))
             .collect()
     }
 }
@@ -685,6 +688,10 @@ fn settings(
     let needs_snapshots = faults.data_loss || mix.flaky_traffic == Some(Traffic::Metadata);
     if needs_snapshots || choices.chance("short metadata log", 0.2) {
         settings.extend(limits::short_metadata_log(&choices.stream("limits of the metadata log")));
+    }
+    if faults.rot || faults.data_loss {
+        let interval = choices.stream("scrub").within(2_000..25_000);
+        settings.insert("barnabas.log.scrub.interval.ms", interval.to_string());
     }
     if faults.deletion {
         let interval = choices.stream("deletion, interval").within(300..5_000);

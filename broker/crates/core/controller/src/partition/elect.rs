@@ -94,8 +94,9 @@ impl Controller {
             };
             return Err(ApiError::new(ErrorCode::ELECTION_NOT_NEEDED, message));
         }
-        if election == Election::Preferred && self.is_preferred_full(partition) {
-            let message = "the log directory of the preferred replica is full";
+        if election == Election::Preferred
+            && let Some(message) = self.preferred_handicap((topic.id, id), partition)
+        {
             return Err(ApiError::new(ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE, message));
         }
         let emptied = self.empty_candidate(partition).filter(|_| election == Election::Unclean);

@@ -1,6 +1,9 @@
 //! A file's durable content and its unsynced changes.
 
+use std::ops::Range;
+
 use super::random::Random;
+use crate::DIRECT_ALIGNMENT;
 
 /// The atomic write unit of a device, in bytes.
 const SECTOR: usize = 512;
@@ -12,6 +15,10 @@ pub(super) struct Inode {
     unsynced: Vec<FileChange>,
     /// `content` has changes that are neither durable nor in `unsynced`.
     has_unwritten_pages: bool,
+    /// The positions of flipped bits. Damage happens at rest, so they are never cached.
+    flipped: Vec<u64>,
+    /// Sectors that cannot be read until they are written again.
+    unreadable: Vec<Range<u64>>,
 }
 
 #[derive(Clone, Debug)]
@@ -32,6 +39,20 @@ impl Inode {
         len
     }
 
+    pub(super) fn is_unreadable(&self, Range { start, end }: Range<u64>) -> bool {
+        self.unreadable.iter().any(|sector| sector.start < end && start < sector.end)
+    }
+
+    pub(super) fn is_damaged(&self, positions: Range<u64>) -> bool {
+        self.flipped.iter().any(|at| positions.contains(at)) || self.is_unreadable(positions)
+    }
+
+    pub(super) fn fail_sector(&mut self, position: u64) {
+        // The kernel reads whole pages.
+        let start = position - position % DIRECT_ALIGNMENT as u64;
+        self.unreadable.push(start..self.size().min(start + DIRECT_ALIGNMENT as u64));
+    }
+
     pub(super) fn growth(&self, change: &FileChange) -> u64 {
         let end = match change {
             FileChange::Write { position, bytes } => position + bytes.len() as u64,
@@ -41,6 +62,12 @@ impl Inode {
     }
 
     pub(super) fn apply(&mut self, change: FileChange) {
+        let replaced = match &change {
+            FileChange::Write { position, bytes } => *position..position + bytes.len() as u64,
+            FileChange::Resize(size) => *size..u64::MAX,
+        };
+        self.flipped.retain(|at| !replaced.contains(at));
+        self.unreadable.retain(|sector| !replaced.contains(&(sector.end - 1)));
         change.apply(&mut self.content);
         self.unsynced.push(change);
     }
@@ -70,6 +97,7 @@ impl Inode {
     pub(super) fn flip(&mut self, position: u64, bit: u8) {
         let at = index(position);
         self.content[at] ^= 1 << bit;
+        self.flipped.push(position);
         if let Some(byte) = self.durable.get_mut(at) {
             *byte ^= 1 << bit;
         }
@@ -85,7 +113,8 @@ impl Inode {
                 _ => change.tear(random).apply(&mut content),
             }
         }
-        Self { durable: content.clone(), content, ..Self::default() }
+        let (flipped, unreadable) = (self.flipped.clone(), self.unreadable.clone());
+        Self { durable: content.clone(), content, flipped, unreadable, ..Self::default() }
     }
 }
 

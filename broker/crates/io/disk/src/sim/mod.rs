@@ -23,6 +23,7 @@ pub use self::fault::{Fault, FaultKind};
 use self::inode::{FileChange, Inode};
 use self::random::Random;
 use self::tree::Tree;
+use super::error::MEDIUM_ERRORS;
 use super::{
     Capacity, Disk, DiskError, DiskFile, Entry, Lock, LockGuard, Metadata, OpenFiles, OpenMode,
     ReadMode, Volume,
@@ -213,9 +214,26 @@ impl SimDisk {
     ///
     /// Panics if the file does not exist or is too short.
     pub fn flip_bit(&self, path: &Path, position: u64, bit: u8) {
-        let mut state = self.state.lock().unpoisoned();
-        let inode = state.tree.file(path).unwrap_or_else(|| panic!("no file {}", path.display()));
-        state.tree.inode_mut(inode).flip(position, bit);
+        self.edit(path, |inode| inode.flip(position, bit));
+    }
+
+    /// Makes the sector with this position unreadable.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the file does not exist.
+    pub fn fail_sector(&self, path: &Path, position: u64) {
+        self.edit(path, |inode| inode.fail_sector(position));
+    }
+
+    /// Whether the file has a flipped bit or an unreadable sector from `position` on.
+    #[must_use]
+    pub fn is_damaged(&self, path: &Path, position: u64) -> bool {
+        let state = self.state.lock().unpoisoned();
+        state
+            .tree
+            .file(path)
+            .is_some_and(|inode| state.tree.inode(inode).is_damaged(position..u64::MAX))
     }
 
     /// Keeps a file's unsynced changes readable, but never writes them, as Linux does after a
@@ -225,9 +243,13 @@ impl SimDisk {
     ///
     /// Panics if the file does not exist.
     pub fn fail_writeback(&self, path: &Path) {
+        self.edit(path, Inode::fail_writeback);
+    }
+
+    fn edit(&self, path: &Path, edit: impl FnOnce(&mut Inode)) {
         let mut state = self.state.lock().unpoisoned();
         let inode = state.tree.file(path).unwrap_or_else(|| panic!("no file {}", path.display()));
-        state.tree.inode_mut(inode).fail_writeback();
+        edit(state.tree.inode_mut(inode));
     }
 
     /// Makes all directory entries and files durable.
@@ -480,7 +502,7 @@ impl DiskFile for SimFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], position: u64) -> Result<usize, DiskError> {
-        self.inspect("read", |inode| inode.read(buffer, position))
+        self.read_with(ReadMode::Sequential, buffer, position)
     }
 
     fn read_with(
@@ -492,7 +514,17 @@ impl DiskFile for SimFile {
         if mode == ReadMode::Cached && self.disk.misses_cache() {
             return Err(DiskError::cache_miss());
         }
-        self.read_at(buffer, position)
+        let positions = position..position + buffer.len() as u64;
+        self.inspect("read", |inode| {
+            if mode == ReadMode::Cached && inode.is_damaged(positions.clone()) {
+                Err(DiskError::cache_miss())
+            } else if inode.is_unreadable(positions) {
+                let source = io::Error::from_raw_os_error(MEDIUM_ERRORS[0]);
+                Err(DiskError::new("read", &self.path, source))
+            } else {
+                Ok(inode.read(buffer, position))
+            }
+        })?
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], position: u64) -> Result<(), DiskError> {

@@ -3,7 +3,28 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
+use barnabas_disk::thread_read_bytes;
+
 use super::{Disk, DiskError, DiskFile, OpenMode, ReadMode};
+
+/// The unit in which the kernel reads.
+pub(crate) const PAGE: usize = 4096;
+/// More unreadable pages in a row count as a failure of the device.
+const UNREADABLE_PAGES_MAX: usize = 63;
+
+/// Notices reads of this thread that reach a device. Even [`ReadMode::Cached`] succeeds if the
+/// device returns a page before the system call ends.
+pub(crate) struct DeviceReads(Option<u64>);
+
+impl DeviceReads {
+    pub(crate) fn watch(file: &dyn DiskFile) -> Self {
+        Self(file.os_file().and_then(|_| thread_read_bytes()))
+    }
+
+    pub(crate) fn has_read(&self) -> bool {
+        self.0.is_some_and(|before| thread_read_bytes() != Some(before))
+    }
+}
 
 /// Reads a whole file of at most `limit` bytes; `None` if it does not exist.
 pub fn read_file(disk: &dyn Disk, path: &Path, limit: u64) -> Result<Option<Vec<u8>>, DiskError> {
@@ -95,6 +116,36 @@ pub(crate) fn read_full_with(
         }
     }
     Ok(done)
+}
+
+/// Like [`read_full_with`], but returns invalid bytes for unreadable pages, and whether it did.
+pub(crate) fn read_salvaging(
+    mode: ReadMode,
+    file: &dyn DiskFile,
+    buffer: &mut [u8],
+    position: u64,
+) -> Result<(usize, bool), DiskError> {
+    match read_full_with(mode, file, buffer, position) {
+        Err(error) if error.is_unreadable() => {}
+        read => return read.map(|read| (read, false)),
+    }
+    // A file system that has shut down fails here.
+    let left = usize::try_from(file.size()?.saturating_sub(position)).unwrap_or(usize::MAX);
+    let (len, mut done, mut in_a_row, mut has_failed) = (buffer.len().min(left), 0, 0, false);
+    while done < len {
+        let at = position + done as u64;
+        let page = &mut buffer[done..len.min(done + PAGE - (at % PAGE as u64) as usize)];
+        match read_full_with(ReadMode::Exact, file, page, at) {
+            Err(error) if error.is_unreadable() && in_a_row < UNREADABLE_PAGES_MAX => {
+                // Zeros could be the right content.
+                page.fill(0xa5);
+                (in_a_row, has_failed) = (in_a_row + 1, true);
+            }
+            read => in_a_row = read.map(|_| 0)?,
+        }
+        done += page.len();
+    }
+    Ok((len, has_failed))
 }
 
 fn temporary_path(path: &Path) -> PathBuf {

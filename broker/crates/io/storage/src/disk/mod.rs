@@ -12,7 +12,9 @@ pub use barnabas_disk::{
     Lock, Metadata, OpenFiles, OpenMode, ReadMode, RealDisk, Severity, SimDisk, Volume,
 };
 
-pub(crate) use self::file::{create_file, read_full, read_full_with, stage};
+pub(crate) use self::file::{
+    DeviceReads, PAGE, create_file, read_full, read_full_with, read_salvaging, stage,
+};
 pub use self::file::{read_file, write_atomically};
 pub(crate) use self::file_slot::FileSlot;
 pub(crate) use self::partition_dir::{PARTITION_METADATA_FILE, PartitionDir};

@@ -100,6 +100,16 @@ impl EpochCache {
         above.checked_sub(1).map(|at| self.entries[at].epoch)
     }
 
+    /// Whether a batch at `offset` can have `epoch`. Its own entry may be missing or damaged, so
+    /// the adjacent ones bound it.
+    pub(crate) fn allows(&self, offset: i64, epoch: i32) -> bool {
+        let above = self.entries.partition_point(|entry| entry.start_offset <= offset);
+        let Some(own) = above.checked_sub(1) else { return true };
+        let lowest = own.checked_sub(1).map_or(0, |before| self.entries[before].epoch);
+        let highest = self.entries.get(above).unwrap_or(&self.entries[own]).epoch;
+        epoch == -1 || (lowest..=highest).contains(&epoch)
+    }
+
     /// Drops epochs that start at or above a new log end.
     pub(crate) fn truncate_tail(&mut self, end: i64) -> bool {
         let keep = self.entries.partition_point(|entry| entry.start_offset < end);

@@ -1,6 +1,6 @@
 //! A file of fixed-size entries in key order, appended at the end, looked up by binary search.
 
-use std::io::IoSlice;
+use std::io::{Error, ErrorKind, IoSlice};
 
 use crate::disk::{
     DiskError, DueSync, FileLease, FileSlot, OpenMode, PartitionDir, Unsynced, read_full_with,
@@ -23,6 +23,17 @@ pub(crate) enum IndexError {
 impl IndexError {
     pub(crate) fn is_cache_miss(&self) -> bool {
         matches!(self, Self::Disk(error) if error.is_cache_miss())
+    }
+
+    /// The error for a caller that cannot rebuild the index.
+    pub(crate) fn into_disk(self, partition_dir: &PartitionDir) -> DiskError {
+        match self {
+            Self::Disk(error) => error,
+            Self::Corrupt { ref name } => {
+                let path = partition_dir.path(name);
+                DiskError::new("read", &path, Error::new(ErrorKind::InvalidData, self))
+            }
+        }
     }
 }
 

@@ -30,6 +30,16 @@ impl OffsetIndex {
         self.floor(partition_dir, |entry| entry.offset <= offset)
     }
 
+    /// The position of the last indexed batch that starts below `position`.
+    pub(crate) fn position_below(
+        &mut self,
+        partition_dir: &PartitionDir,
+        position: u64,
+    ) -> Result<Option<u64>, IndexError> {
+        let below = self.floor(partition_dir, |entry| u64::from(entry.position) < position)?;
+        Ok(below.map(|entry| entry.position.into()).filter(|below| *below < position))
+    }
+
     /// An offset above those of all batches that start below `position`, if one is indexed.
     pub(crate) fn offset_above(
         &mut self,

@@ -1,8 +1,11 @@
 //! `.txnindex`: aborted transactions, in the order of their markers (`TransactionIndex`).
 
+use barnabas_records::crc::Crc32c;
+
 use super::entries::{Entries, IndexError};
-use crate::disk::PartitionDir;
-use crate::file_names::Suffix;
+use crate::disk::{DiskError, PartitionDir, write_atomically};
+use crate::file_names::{Suffix, file_name};
+use crate::marker::Fingerprint;
 
 /// Bytes of an entry: version, producer id, first offset, last offset, last stable offset.
 const ENTRY: usize = 34;
@@ -32,11 +35,61 @@ impl AbortedTxn {
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
     pub(crate) entries: Entries<ENTRY>,
+    /// What the segment list says about a file with entries.
+    expected: Option<Box<Fingerprint>>,
 }
 
 impl TxnIndex {
     pub(crate) fn new(base: i64) -> Self {
-        Self { entries: Entries::new(base, Suffix::TxnIndex) }
+        Self { entries: Entries::new(base, Suffix::TxnIndex), expected: None }
+    }
+
+    /// Has reads compare the file with `fingerprint` until the index is changed.
+    pub(crate) fn set_fingerprint(&mut self, fingerprint: Fingerprint) {
+        self.expected = (fingerprint.size > 0).then(|| Box::new(fingerprint));
+    }
+
+    /// Durably replaces the file of a closed segment.
+    pub(crate) fn replace(
+        &mut self,
+        partition_dir: &PartitionDir,
+        aborted: &[AbortedTxn],
+    ) -> Result<(), DiskError> {
+        let content: Vec<u8> = aborted.iter().flat_map(encode).collect();
+        let path = partition_dir.path(&file_name(self.entries.base(), Suffix::TxnIndex));
+        write_atomically(partition_dir.disk(), &path, &content, true)?;
+        self.entries.close();
+        self.set_fingerprint(Fingerprint::of_bytes(&content));
+        Ok(())
+    }
+
+    /// Loads the index and checks its file. A large one is checked only once until it is released.
+    fn load_checked(&mut self, partition_dir: &PartitionDir) -> Result<(), IndexError> {
+        let is_checked = self.entries.is_loaded() && self.entries.has_several_pages();
+        let Some(&expected) = self.expected.as_deref().filter(|_| !is_checked) else {
+            return self.entries.load(partition_dir);
+        };
+        let error = match self.fingerprint(partition_dir) {
+            Ok(found) if found == expected => return Ok(()),
+            Err(IndexError::Disk(error)) if !error.is_not_found() && !error.is_unreadable() => {
+                error.into()
+            }
+            _ => self.entries.corrupt(),
+        };
+        self.entries.close();
+        Err(error)
+    }
+
+    fn fingerprint(&mut self, partition_dir: &PartitionDir) -> Result<Fingerprint, IndexError> {
+        let (mut count, mut crc) = (0, Crc32c::default());
+        loop {
+            let page = self.entries.page(partition_dir, count)?;
+            if page.is_empty() {
+                return Ok(Fingerprint { size: count * ENTRY as u64, crc: crc.value() });
+            }
+            crc.update(page.as_flattened());
+            count += page.len() as u64;
+        }
     }
 
     /// Whether a file of this size ends in part of an entry.
@@ -55,13 +108,8 @@ impl TxnIndex {
         if last.is_some_and(|last| last.last_offset >= txn.last_offset) {
             return Ok(());
         }
-        let mut bytes = [0; ENTRY];
-        bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
-        let fields = [txn.producer_id, txn.first_offset, txn.last_offset, txn.last_stable_offset];
-        for (at, field) in bytes[2..].as_chunks_mut::<8>().0.iter_mut().zip(fields) {
-            *at = field.to_be_bytes();
-        }
-        self.entries.push(partition_dir, bytes)
+        self.expected = None;
+        self.entries.push(partition_dir, encode(&txn))
     }
 
     /// Adds the transactions that overlap `fetch_offset..upper` to `aborted`. Returns whether the
@@ -73,7 +121,7 @@ impl TxnIndex {
         upper: i64,
         aborted: &mut Vec<AbortedTxn>,
     ) -> Result<bool, IndexError> {
-        self.entries.load(partition_dir)?;
+        self.load_checked(partition_dir)?;
         let mut number = 0;
         if self.entries.has_several_pages() {
             let earlier = self.entries.floor(partition_dir, |entry| {
@@ -108,6 +156,7 @@ impl TxnIndex {
         partition_dir: &PartitionDir,
         offset: i64,
     ) -> Result<(), IndexError> {
+        self.expected = None;
         let mut last = i64::MIN;
         self.entries.keep_while(partition_dir, |entry| {
             let txn = decode(entry);
@@ -123,10 +172,21 @@ impl TxnIndex {
         partition_dir: &PartitionDir,
         offset: i64,
     ) -> Result<(), IndexError> {
+        self.expected = None;
         let aborted =
             self.entries.floor(partition_dir, |entry| decode(entry).last_offset < offset)?;
         self.entries.truncate(partition_dir, aborted.map_or(0, |(number, _)| number + 1))
     }
+}
+
+fn encode(txn: &AbortedTxn) -> [u8; ENTRY] {
+    let mut bytes = [0; ENTRY];
+    bytes[..2].copy_from_slice(&VERSION.to_be_bytes());
+    let fields = [txn.producer_id, txn.first_offset, txn.last_offset, txn.last_stable_offset];
+    for (at, field) in bytes[2..].as_chunks_mut::<8>().0.iter_mut().zip(fields) {
+        *at = field.to_be_bytes();
+    }
+    bytes
 }
 
 fn decode(entry: &[u8; ENTRY]) -> AbortedTxn {

@@ -1,10 +1,102 @@
-//! Rebuilds missing transaction indexes (`LogLoader.recoverSegment`).
+//! Looks up aborted transactions, and rebuilds missing or damaged transaction indexes
+//! (`LogLoader.recoverSegment`).
 
-use super::LogError;
+use std::sync::Arc;
+
+use barnabas_bugs::Unpoisoned;
+
+use super::offset_marker::ABORTED;
 use super::recovery::Recovery;
 use super::replay::replay;
+use super::{Log, LogError, View};
+use crate::disk::{DiskError, ReadMode};
+use crate::index::{AbortedTxn, IndexError};
+use crate::marker::Fingerprint;
 use crate::producer::Producers;
-use crate::segment::WalkError;
+use crate::segment::{Suffix, WalkError, file_name};
+
+impl Log {
+    /// Aborted transactions with records in `start..upper`.
+    pub(super) fn aborted_in(
+        &self,
+        view: &View,
+        mode: ReadMode,
+        start: i64,
+        upper: i64,
+    ) -> Result<Vec<AbortedTxn>, WalkError> {
+        let mut aborted = Vec::new();
+        for index in view.floor(start)..view.segments.len() {
+            if self.collect_aborted(view, index, mode, (start, upper), &mut aborted)? {
+                break;
+            }
+        }
+        Ok(aborted)
+    }
+
+    /// See [`Segment::aborted`](crate::segment::Segment::aborted).
+    pub(super) fn collect_aborted(
+        &self,
+        view: &View,
+        index: usize,
+        mode: ReadMode,
+        (start, upper): (i64, i64),
+        aborted: &mut Vec<AbortedTxn>,
+    ) -> Result<bool, WalkError> {
+        let mut collect = || view.segments[index].aborted(mode, start, upper, aborted);
+        let collected = match collect() {
+            Err(IndexError::Corrupt { .. }) if mode == ReadMode::Cached => {
+                return Err(DiskError::cache_miss().into());
+            }
+            Err(IndexError::Corrupt { name }) if index + 1 < view.segments.len() => {
+                self.rebuild_txn_index(view, index)?;
+                tracing::warn!(partition = %self.partition, name, "rebuilt a transaction index");
+                collect()
+            }
+            collected => collected,
+        };
+        Ok(collected.map_err(|error| error.into_disk(&self.partition_dir()))?)
+    }
+
+    /// Leaves the fingerprint of the active segment's index for the next start. Nothing else would
+    /// show its loss, since a segment without aborts has none.
+    pub(super) fn mark_aborted(&self) -> Result<(), DiskError> {
+        let (dir, active) =
+            (self.partition_dir(), Arc::clone(self.view.lock().unpoisoned().active()));
+        if !active.has_aborted() {
+            return Ok(());
+        }
+        let path = dir.path(&file_name(active.base(), Suffix::TxnIndex));
+        let found = Fingerprint::of(dir.disk(), &path)?;
+        ABORTED
+            .create(&dir, found.digest())
+            .or_else(|it| if it.is_full() { Ok(()) } else { Err(it) })
+    }
+
+    fn rebuild_txn_index(&self, view: &View, index: usize) -> Result<(), WalkError> {
+        let (segment, truncations) = (&view.segments[index], self.versioned_view().0);
+        // The replay trusts the headers.
+        let reading = (1 << 20, ReadMode::Sequential);
+        let mut batches =
+            self.verified_batches(segment, self.file_of(segment)?, segment.start(), reading);
+        while batches.next()?.is_some() {}
+        let (mut producers, mut aborted) = (self.producers_at(view, segment.base())?, Vec::new());
+        replay(&mut producers, segment, self.local_from(), |txn| {
+            aborted.push(txn);
+            Ok(())
+        })?;
+        let mut listing = self.listing();
+        let is_active = Arc::ptr_eq(self.view.lock().unpoisoned().active(), segment);
+        if !is_active && !segment.is_deleted() && self.truncations() == truncations {
+            segment.replace_aborted(&aborted)?;
+            // The entries can differ from the listed ones after compaction.
+            if view.end_of(index) <= self.recovery_point() {
+                self.unlist_replaced(&mut listing, segment.base()..view.end_of(index))?;
+                self.update_list(&mut listing)?;
+            }
+        }
+        Ok(())
+    }
+}
 
 impl Recovery<'_> {
     /// Rebuilds the transaction indexes below `until`; recovery handles the rest. Only segments

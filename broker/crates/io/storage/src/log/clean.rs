@@ -7,8 +7,8 @@
 mod cleaning;
 
 use std::cell::Cell;
-use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
+use std::sync::{MutexGuard, Weak};
 
 use barnabas_bugs::Unpoisoned;
 
@@ -70,8 +70,8 @@ pub struct Cleaned {
 
 impl Log {
     /// The currently cleanable range. `cleaned` is the cleaner checkpoint; if it is outside the
-    /// log, the whole log is dirty. Nothing is cleanable while older records are only in the
-    /// bucket, because they need the local tombstones and markers.
+    /// log, the whole log is dirty. Nothing is cleanable while records are damaged or only in the
+    /// bucket, because they need the later tombstones and markers.
     ///
     /// # Errors
     ///
@@ -90,7 +90,7 @@ impl Log {
         let config = self.config();
         let checkpoint = cleaned.filter(|offset| (view.start..=view.end).contains(offset));
         let from = checkpoint.unwrap_or(view.start);
-        if view.has_remote() {
+        if view.has_remote() || self.is_damaged() {
             return Ok(Cleanable { from, upto: from, ..Cleanable::default() });
         }
         let high_watermark = self.high_watermark();
@@ -135,10 +135,11 @@ impl Log {
         cleaned: Option<i64>,
         options: &CleanOptions<'_>,
     ) -> Result<Cleaned, CleanError> {
-        let _cleaning = self.cleaning.lock().unpoisoned();
+        let repair = self.stored.cleaning.lock().unpoisoned();
         let (truncations, view) = self.versioned_view();
         let is_stale = options.truncations.is_some_and(|before| before != truncations);
-        if self.has_failed() || is_stale || view.has_remote() {
+        let needs_repair = self.is_damaged() || repair.strong_count() > 0;
+        if self.has_failed() || is_stale || view.has_remote() || needs_repair {
             return Err(CleanError::Interrupted);
         }
         let cleanable = self.cleanable_in(&view, cleaned, options.now_ms)?;
@@ -159,9 +160,9 @@ impl Log {
     }
 
     /// Aborts a running cleaning and prevents new ones until the guard is dropped.
-    pub fn pause_cleaning(&self) -> MutexGuard<'_, ()> {
+    pub fn pause_cleaning(&self) -> MutexGuard<'_, Weak<()>> {
         self.is_cleaning_paused.store(true, Ordering::Release);
-        let guard = self.cleaning.lock().unpoisoned();
+        let guard = self.stored.cleaning.lock().unpoisoned();
         self.is_cleaning_paused.store(false, Ordering::Release);
         guard
     }

@@ -85,7 +85,8 @@ impl Recovery<'_> {
         let mut frames = Frames::new(old.file()?, old.size());
         let mut converter = MessageConverter::new(MAX_COMPACTED_BYTES);
         let mut aborted = Vec::new();
-        old.aborted(ReadMode::Sequential, old.base(), i64::MAX, &mut aborted)?;
+        old.aborted(ReadMode::Sequential, old.base(), i64::MAX, &mut aborted)
+            .map_err(|error| error.into_disk(self.partition_dir))?;
         aborted.into_iter().for_each(|txn| output.add_aborted(txn));
         let (mut pending, mut pending_bytes, mut next) = (Vec::new(), 0, old.base());
         let mut is_announced = false;

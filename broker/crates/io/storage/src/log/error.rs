@@ -82,7 +82,7 @@ pub enum AppendError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// The segment is corrupt (Kafka: `CORRUPT_MESSAGE`).
+    /// The records are damaged (Kafka: `KAFKA_STORAGE_ERROR`, which clients retry).
     #[error("the log is corrupt at position {position}: {reason}")]
     Corrupt {
         /// Byte position in the segment.
@@ -125,7 +125,31 @@ pub enum CleanError {
     Log(#[from] LogError),
 }
 
+/// A repair has failed. The log is as it was, unless it has failed too.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RepairError {
+    /// The copy is damaged.
+    #[error("the copy has an invalid batch: {0}")]
+    Batch(#[from] BatchError),
+    /// The log was truncated, deleted or moved, or has more damage than was known.
+    #[error("the repair was interrupted")]
+    Interrupted,
+    /// A disk operation failed.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The copy has other records than this log had.
+    #[error("the copy does not match this log at offset {0}")]
+    Mismatch(i64),
+}
+
 impl LogError {
+    /// Whether stored bytes are invalid or unreadable.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Corrupt { .. }) || self.disk().is_some_and(DiskError::is_unreadable)
+    }
+
     /// The underlying disk error, if any.
     #[must_use]
     pub fn disk(&self) -> Option<&DiskError> {
@@ -194,5 +218,20 @@ pub(super) fn index_failed(error: IndexError) -> Option<DiskError> {
 impl From<DiskError> for CleanError {
     fn from(error: DiskError) -> Self {
         Self::Log(error.into())
+    }
+}
+
+impl From<DiskError> for RepairError {
+    fn from(error: DiskError) -> Self {
+        Self::Log(error.into())
+    }
+}
+
+impl From<CleanError> for RepairError {
+    fn from(error: CleanError) -> Self {
+        match error {
+            CleanError::Interrupted => Self::Interrupted,
+            CleanError::Log(error) => Self::Log(error),
+        }
     }
 }

@@ -53,7 +53,7 @@ impl Log {
                 read => read.map_err(CopyError::Source)?.range,
             };
             if let Some(range) = range {
-                let bytes = range.read().map_err(|error| CopyError::Source(error.into()))?;
+                let bytes = source.load(&range).map_err(CopyError::Source)?;
                 self.append_as_follower(&bytes, i32::MAX, now_ms).map_err(CopyError::Target)?;
             }
         }
@@ -138,6 +138,7 @@ impl Log {
         swap(&mut *epochs, &mut *other_epochs);
         swap(&mut *producers, &mut *others);
         swap(&mut *view, &mut *other_view);
+        self.stored.findings.fetch_add(other.findings(), Ordering::AcqRel);
         for (own, others) in
             [(&self.recovery_point, &other.recovery_point), (&self.local_from, &other.local_from)]
         {

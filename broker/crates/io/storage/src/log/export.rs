@@ -12,7 +12,7 @@ use super::{Log, ReadError, View};
 use crate::disk::{DiskError, ReadMode};
 use crate::epoch::EpochEntry;
 use crate::producer::{ProducerEntry, Producers};
-use crate::segment::{FileRange, Segment, StoredBatches, WalkError};
+use crate::segment::{Boundary, FileRange, WalkError};
 use crate::slice::{SliceChunk, SliceIndex};
 
 /// A chunk ends with the batch that reaches this size.
@@ -91,10 +91,10 @@ impl Log {
             };
             let index = SliceIndex::empty_at(from);
             let mut slice = LogSlice { ranges: Vec::new(), index, truncations };
-            for (number, segment) in view.segments.iter().enumerate().skip(view.floor(from)) {
+            for number in view.floor(from)..view.segments.len() {
                 let until = view.end_of(number).min(request.until);
                 let part = ExportRequest { until, ..request };
-                slice.add_segment(segment, &part, &mut producers, self.local_from())?;
+                slice.add_segment(self, view, number, &part, &mut producers)?;
                 let is_full = slice.index.end_offset < until || slice.ranges.len() == FILES_MAX;
                 if is_full || until == request.until {
                     break;
@@ -135,7 +135,7 @@ impl Log {
     }
 
     /// The producer state before the batch that contains `offset`.
-    fn producers_at(&self, view: &View, offset: i64) -> Result<Producers, WalkError> {
+    pub(super) fn producers_at(&self, view: &View, offset: i64) -> Result<Producers, WalkError> {
         let (partition_dir, first) = (self.partition_dir(), view.segments[0].base());
         let mut producers = Producers::starting_at(first);
         let snapshots = list_snapshots(&partition_dir)?.into_iter().rev();
@@ -166,21 +166,25 @@ impl Log {
 }
 
 impl LogSlice {
-    /// Extends the slice towards `request.until`, which is within `segment` or at its end.
+    /// Extends the slice towards `request.until`, which is within the segment or at its end.
     fn add_segment(
         &mut self,
-        segment: &Segment,
+        log: &Log,
+        view: &View,
+        number: usize,
         request: &ExportRequest<'_>,
         producers: &mut Producers,
-        local_from: i64,
     ) -> Result<(), WalkError> {
-        let index = &mut self.index;
+        let (index, segment) = (&mut self.index, &view.segments[number]);
         let from = std::mem::replace(&mut index.end_offset, request.until);
-        let Some(first) = segment.find_with(ReadMode::Exact, from)? else { return Ok(()) };
-        let (file, mut len) = (segment.file()?, 0);
-        let mut batches =
-            StoredBatches::new(Arc::clone(&file), first.position, segment.size(), BUFFER_BYTES);
-        while let Some(batch) = batches.next()? {
+        let Some(first) = log.find_checked(segment, ReadMode::Exact, from)? else { return Ok(()) };
+        let (file, mut len) = (log.file_of(segment)?, 0);
+        let start = Boundary { position: first.position, ..segment.start() };
+        let reading = (BUFFER_BYTES, ReadMode::Sequential);
+        let mut batches = log.verified_batches(segment, Arc::clone(&file), start, reading);
+        while batches.stored.boundary().offset < request.until
+            && let Some(batch) = batches.next()?
+        {
             let header = &batch.header;
             let is_full = index.size > 0 && index.size + header.size() as u64 > request.max_bytes;
             if is_full || header.next_offset() > request.until {
@@ -188,13 +192,14 @@ impl LogSlice {
                 break;
             }
             add_batch(index, header);
-            replay_parsed(producers, &batch, local_from);
+            replay_parsed(producers, &batch, log.local_from());
             len += header.size();
         }
+        segment.integrity.set_verified(first.position..batches.stored.boundary().position);
         if len > 0 {
             self.ranges.push(FileRange::new(file, first.position, len, -1));
             let end = index.end_offset;
-            segment.aborted(ReadMode::Exact, from, end, &mut index.aborted)?;
+            log.collect_aborted(view, number, ReadMode::Exact, (from, end), &mut index.aborted)?;
             index.aborted.retain(|txn| txn.last_offset < end);
         }
         Ok(())

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::OpenOptions;
+use super::missing::can_be_repaired;
+use super::offset_marker::ABORTED;
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, Entry, OpenMode, PartitionDir};
 use crate::index::TxnIndex;
@@ -50,6 +52,17 @@ impl ScannedDir {
         self.marker.as_ref()?.list.as_ref()
     }
 
+    /// The log end offset, if a clean shutdown has left it in the checkpoint and in the name of the
+    /// newest producer snapshot. Neither has a checksum.
+    pub(super) fn clean_end(&self, options: &OpenOptions) -> Option<i64> {
+        let files = self.entries.iter().filter_map(|it| parse_file_name(&it.name));
+        let snapshots =
+            files.filter(|it| (it.stage, it.suffix) == (Stage::InUse, Suffix::Snapshot));
+        let newest = snapshots.map(|it| it.offset).max()?;
+        let is_ours = options.marker.is_some() && self.marker.is_some();
+        (is_ours && options.clean_shutdown && newest == options.recovery_point).then_some(newest)
+    }
+
     /// The stored log start offset. The checkpoint has no checksum, so the list takes precedence.
     pub(super) fn start_offset(&self, options: &OpenOptions) -> i64 {
         let listed = self.segment_list().map_or(options.log_start_offset, |list| list.start);
@@ -70,6 +83,8 @@ fn needs_size(name: &str) -> bool {
 pub(super) struct FoundFiles {
     pub(super) segments: BTreeMap<i64, FoundSegment>,
     pub(super) snapshots: BTreeSet<i64>,
+    /// The digests in the names of [`ABORTED`] markers.
+    aborted: Vec<i64>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -79,11 +94,13 @@ pub(super) struct FoundSegment {
     pub(super) has_log: bool,
     /// Bytes of the offset index; `None` if it is missing.
     pub(super) index_size: Option<u64>,
-    txn_index_size: u64,
+    pub(super) txn_index_size: u64,
+    /// The bytes that the file has, if that is less than `size`.
+    pub(super) short_size: Option<u64>,
 }
 
 /// Removes leftovers of interrupted deletions and cleanings, completes pending swaps, and lists the
-/// remaining files. Keeps the `marker`.
+/// remaining files. Keeps the `marker`. Call [`FoundFiles::remove_orphans`] afterwards.
 pub(super) fn clean_up(
     partition_dir: &PartitionDir,
     entries: &[Entry],
@@ -115,7 +132,10 @@ pub(super) fn clean_up(
         finish_swap(partition_dir)?;
         return clean_up(partition_dir, &partition_dir.disk().list(&partition_dir.dir())?, marker);
     }
-    remove_orphans(partition_dir, &mut found)?;
+    for digest in entries.iter().filter_map(|entry| ABORTED.parse(&entry.name)) {
+        ABORTED.remove(partition_dir, digest)?;
+        found.aborted.push(digest);
+    }
     Ok(found)
 }
 
@@ -143,6 +163,54 @@ impl FoundFiles {
         }
     }
 
+    /// Gives the incomplete segments above `start` their listed size, if a repair can restore them.
+    pub(super) fn keep_listed(
+        &mut self,
+        partition_dir: &PartitionDir,
+        list: &SegmentList,
+        start: i64,
+    ) -> Result<(), DiskError> {
+        let Some((&last, _)) = self.segments.iter().rfind(|(_, it)| it.has_log) else {
+            return Ok(());
+        };
+        let mut modified_ms = self.segments[&last].modified_ms;
+        for listed in list.segments.iter().rev().filter(|it| it.end > start) {
+            let found = self.segments.get(&listed.base).copied().unwrap_or_default();
+            // A later segment's time keeps retention from deleting a missing one too early.
+            modified_ms = if found.has_log { found.modified_ms } else { modified_ms };
+            let (disk, dir) = (partition_dir.disk(), partition_dir.dir());
+            if found.size < listed.size && can_be_repaired(disk, &dir, listed, last)? {
+                let (size, short_size) = (listed.size, Some(found.size));
+                let index_size = found.index_size.or(Some(0));
+                let kept = FoundSegment { size, modified_ms, index_size, short_size, ..found };
+                self.segments.insert(listed.base, kept);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a last segment that has only its indexes an empty file, if the log's `end` is known.
+    pub(super) fn keep_last(&mut self, dir: &PartitionDir, end: i64) -> Result<(), DiskError> {
+        let last = self.segments.last_entry().filter(|it| !it.get().has_log && *it.key() <= end);
+        if let Some(mut last) = last {
+            dir.disk().open(&dir.path(&file_name(*last.key(), Suffix::Log)), OpenMode::Create)?;
+            dir.sync()?;
+            last.get_mut().has_log = true;
+        }
+        Ok(())
+    }
+
+    /// Removes index files without a log file.
+    pub(super) fn remove_orphans(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
+        let orphans = self.segments.extract_if(.., |_, it| !it.has_log && it.short_size.is_none());
+        for (offset, _) in orphans {
+            for suffix in [Suffix::OffsetIndex, Suffix::TimeIndex, Suffix::TxnIndex] {
+                remove_if_present(partition_dir, &partition_dir.path(&file_name(offset, suffix)))?;
+            }
+        }
+        Ok(())
+    }
+
     /// Completes an interrupted deletion of the segments below the local start offset.
     pub(super) fn remove_below(
         &mut self,
@@ -154,15 +222,15 @@ impl FoundFiles {
             partition_dir.sync()?;
         }
         for (&base, segment) in self.segments.range_mut(..local_start) {
-            partition_dir.disk().remove_file(&partition_dir.path(&file_name(base, Suffix::Log)))?;
-            segment.has_log = false;
+            remove_if_present(partition_dir, &partition_dir.path(&file_name(base, Suffix::Log)))?;
+            *segment = FoundSegment::default();
         }
-        remove_orphans(partition_dir, self)
+        self.remove_orphans(partition_dir)
     }
 
-    /// Removes the transaction indexes that recovery skips if they are torn or differ from `list`,
-    /// so that they are rebuilt. Removes the offset index first, because only its absence triggers
-    /// the rebuild after a crash.
+    /// Removes the transaction indexes that recovery skips if they are torn or differ from `list`
+    /// or their marker, so that they are rebuilt. Removes the offset index first, because only its
+    /// absence triggers the rebuild after a crash.
     pub(super) fn remove_damaged_txn_indexes(
         &mut self,
         partition_dir: &PartitionDir,
@@ -179,6 +247,10 @@ impl FoundFiles {
                         != Fingerprint::of(partition_dir.disk(), &path(Suffix::TxnIndex))?
                 }
                 Some(listed) => listed.txn_index.size != size,
+                None if next_base == i64::MAX && !self.aborted.is_empty() => {
+                    let found = Fingerprint::of(partition_dir.disk(), &path(Suffix::TxnIndex))?;
+                    self.aborted != [found.digest()]
+                }
                 None => TxnIndex::is_torn(size),
             };
             if next_base <= recover_from && is_damaged {
@@ -194,17 +266,6 @@ impl FoundFiles {
         }
         Ok(())
     }
-}
-
-/// Removes index files without a log file.
-fn remove_orphans(partition_dir: &PartitionDir, found: &mut FoundFiles) -> Result<(), DiskError> {
-    let orphans = found.segments.extract_if(.., |_, segment| !segment.has_log);
-    for (offset, _) in orphans {
-        for suffix in [Suffix::OffsetIndex, Suffix::TimeIndex, Suffix::TxnIndex] {
-            remove_if_present(partition_dir, &partition_dir.path(&file_name(offset, suffix)))?;
-        }
-    }
-    Ok(())
 }
 
 fn remove_if_present(partition_dir: &PartitionDir, path: &Path) -> Result<(), DiskError> {

@@ -106,7 +106,7 @@ impl Log {
     /// See [`Log::flush`]; the log directory must then not be marked as cleanly shut down.
     pub fn close(&self) -> Result<(), LogError> {
         // Wait for the cleaner, which the caller has stopped.
-        let _cleaning = self.cleaning.lock().unpoisoned();
+        let _cleaning = self.stored.cleaning.lock().unpoisoned();
         self.finish_writes()?;
         self.flush_all()?;
         // Sync even without new records, because the next start skips recovery.
@@ -120,6 +120,8 @@ impl Log {
         }
         drop(flushing);
         self.store_list()?;
+        self.mark_aborted()?;
+        self.mark_short_segments()?;
         self.release()?;
         Ok(())
     }

@@ -200,7 +200,10 @@ impl Log {
         if were_rebuilt {
             self.unlist_all(&mut listing)?;
         }
-        let written = if stored.is_some_and(is_unchanged) && !were_rebuilt {
+        let written = if let Some(list) = stored.filter(|it| is_unchanged(it) && !were_rebuilt) {
+            for (listed, segment) in list.segments.iter().zip(view.segments.iter()) {
+                segment.set_txn_fingerprint(listed.txn_index);
+            }
             Ok(())
         } else if found.is_none() && is_start_implied {
             self.create_list(&view, new, synced)
@@ -280,6 +283,7 @@ impl Log {
                 Some(old) => old.txn_index,
                 None => Fingerprint::of(dir.disk(), &dir.path(&file_name(base, Suffix::TxnIndex)))?,
             };
+            segment.set_txn_fingerprint(txn_index);
             Ok(ListedSegment { base, end, size, txn_index })
         });
         listed.collect()

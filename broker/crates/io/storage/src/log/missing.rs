@@ -1,17 +1,22 @@
 //! Detects segments that were removed from a closed log, or shortened.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 
+use barnabas_bugs::Unpoisoned;
+
 use super::{Log, OpenOptions, ScannedDir, remote_file};
-use crate::disk::{Disk, DiskError, PartitionDir};
+use crate::disk::{Disk, DiskError, OpenMode, PartitionDir};
 use crate::epoch;
-use crate::segment::{Segment, Stage, Suffix, parse_file_name};
+use crate::marker::{Fingerprint, ListedSegment};
+use crate::segment::{Damage, Segment, Stage, Suffix, file_name, parse_file_name};
 
 impl Log {
     /// Returns the base offset of the first segment that is missing or shorter than the segment
-    /// list says, or else of one that has an index but no `.log` file. Call before [`Log::open`],
-    /// which removes this evidence. See also [`Log::missing_last_segment`].
+    /// list says, or else of one that has an index but no `.log` file. Skips those that the log
+    /// opens as damaged. Call before [`Log::open`], which removes this evidence. See also
+    /// [`Log::missing_last_segment`].
     ///
     /// A crash during retention or compaction also leaves orphaned indexes. Unless `is_strict`
     /// rules out such a crash, only gaps in the synced part of an uncompacted log are reported.
@@ -27,9 +32,18 @@ impl Log {
     ) -> Result<Option<i64>, DiskError> {
         let start = scanned.start_offset(options);
         let remote = || remote_file::load(disk, &options.dir, scanned);
-        for (base, end) in incomplete_listed(scanned).filter(|(_, end)| *end > start) {
-            if remote()?.is_none_or(|remote| end > remote.end_offset) {
-                return Ok(Some(base));
+        let listed = scanned.segment_list().map_or(&[][..], |list| &list.segments);
+        let sizes = if listed.is_empty() { BTreeMap::new() } else { segment_sizes(scanned) };
+        let last = sizes.last_key_value().map_or(-1, |(base, _)| *base);
+        for it in listed.iter().filter(|it| it.end > start && sizes.get(&it.base) < Some(&it.size))
+        {
+            // Recovery completes the swap of an interrupted repair.
+            let swap = file_name(it.base, Suffix::Log) + Stage::Swap.ending();
+            if scanned.entries.iter().all(|entry| entry.name != swap)
+                && remote()?.is_none_or(|remote| it.end > remote.end_offset)
+                && !can_be_repaired(disk, &options.dir, it, last)?
+            {
+                return Ok(Some(it.base));
             }
         }
         let (mut logs, mut indexes) = (BTreeSet::new(), BTreeSet::new());
@@ -49,7 +63,8 @@ impl Log {
             let is_first = logs.range(..base).next().is_none();
             let local_start = remote()?.map(|remote| remote.end_offset);
             let is_deleted = local_start.is_some_and(|start| base < start);
-            let is_missing = if is_deleted || next <= start {
+            let is_listed = listed.iter().any(|it| (it.base..it.end).contains(&base));
+            let is_missing = if is_deleted || is_listed || next <= start {
                 false
             } else if is_first && local_start.is_some() {
                 is_strict
@@ -68,13 +83,30 @@ impl Log {
     }
 
     /// Returns the base offset of a last segment that has only its indexes. It may have had records
-    /// that nothing else shows, or a crash may have interrupted a truncation.
+    /// that nothing else shows, or a crash may have interrupted a truncation. If the log's end is
+    /// known, it opens as damaged instead.
     #[must_use]
-    pub fn missing_last_segment(scanned: &ScannedDir) -> Option<i64> {
+    pub fn missing_last_segment(options: &OpenOptions, scanned: &ScannedDir) -> Option<i64> {
         let files = scanned.entries.iter().filter_map(|it| parse_file_name(&it.name));
         let segments = files.filter(|it| it.stage == Stage::InUse && it.suffix != Suffix::Snapshot);
         let last = segments.max_by_key(|it| (it.offset, it.suffix == Suffix::Log))?;
-        (last.suffix != Suffix::Log).then_some(last.offset)
+        let is_known = || scanned.clean_end(options).is_some_and(|end| last.offset <= end);
+        (last.suffix != Suffix::Log && !is_known()).then_some(last.offset)
+    }
+
+    /// Leaves an index without a segment inside each closed segment whose end is damaged. Releases
+    /// that do not know the segment list then take the log for incomplete.
+    pub(super) fn mark_short_segments(&self) -> Result<(), DiskError> {
+        let (dir, view) = (self.partition_dir(), self.view.lock().unpoisoned().clone());
+        for (segment, next) in view.segments.iter().zip(&view.segments[1..]) {
+            let is_short = |it: &Damage| it.end.position == segment.size();
+            let last = next.base() - 1;
+            if last > segment.base() && segment.integrity.first_damage(is_short).is_some() {
+                dir.disk()
+                    .open(&dir.path(&file_name(last, Suffix::TimeIndex)), OpenMode::Create)?;
+            }
+        }
+        Ok(())
     }
 
     /// Puts an empty segment in the place of a [missing](Log::missing_segment) first one, so that
@@ -110,12 +142,16 @@ fn segment_sizes(scanned: &ScannedDir) -> BTreeMap<i64, u64> {
     logs.map(|(file, entry)| (file.offset, entry.metadata.size)).collect()
 }
 
-/// The base and end offsets of the listed segments that are missing or too short.
-fn incomplete_listed(scanned: &ScannedDir) -> impl Iterator<Item = (i64, i64)> {
-    let listed = scanned.segment_list().map_or(&[][..], |list| &list.segments);
-    let sizes = if listed.is_empty() { BTreeMap::new() } else { segment_sizes(scanned) };
-    let incomplete = listed.iter().filter(move |it| sizes.get(&it.base) < Some(&it.size));
-    incomplete.map(|it| (it.base, it.end))
+/// Whether the log can open with an incomplete segment. `last` is the base offset of the last
+/// `.log` file. A repair needs the segment's end, and its aborted transactions.
+pub(super) fn can_be_repaired(
+    disk: &dyn Disk,
+    dir: &Path,
+    listed: &ListedSegment,
+    last: i64,
+) -> Result<bool, DiskError> {
+    let txn_index = dir.join(file_name(listed.base, Suffix::TxnIndex));
+    Ok(listed.end <= last && Fingerprint::of(disk, &txn_index)? == listed.txn_index)
 }
 
 /// Retention moves the first leader epoch up to the log start, so an earlier epoch shows that

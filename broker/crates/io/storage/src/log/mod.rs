@@ -8,6 +8,7 @@ mod append;
 mod clean;
 mod convert;
 mod crossing;
+mod damage;
 mod durable;
 mod epochs;
 mod error;
@@ -26,6 +27,7 @@ mod read;
 mod recovery;
 mod remote;
 mod remote_file;
+mod repair;
 mod replace;
 mod replay;
 mod retention;
@@ -33,11 +35,12 @@ mod roll;
 mod stats;
 mod timestamp;
 mod truncate;
+mod verify;
 mod view;
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use arc_swap::ArcSwap;
 use barnabas_bugs::{Unpoisoned, invariant};
@@ -46,18 +49,21 @@ use barnabas_wire::Uuid;
 
 pub use self::append::{AppendInfo, Appended};
 pub use self::clean::{CleanOptions, Cleaned, Pace};
+pub use self::damage::{DamageListener, DamagedSegment};
 use self::durable::Durable;
 pub use self::durable::SyncPlan;
-pub use self::error::{AppendError, CleanError, LogError, ReadError};
+pub use self::error::{AppendError, CleanError, LogError, ReadError, RepairError};
 pub use self::exchange::{Copied, CopyError};
 pub use self::export::{ExportRequest, LogSlice};
 pub use self::files::ScannedDir;
 use self::listing::Listing;
 pub use self::options::OpenOptions;
 pub use self::read::{ReadRequest, ReadResult};
+pub use self::repair::{IntactCopy, Repair, RepairStep};
 pub use self::retention::DeletedSegments;
 pub use self::stats::{LogStats, SegmentInfo};
 pub use self::timestamp::TimestampOffset;
+pub use self::verify::Scrubbed;
 use self::view::View;
 pub use crate::config::{LocalRetention, LogConfig};
 use crate::directory::TopicPartition;
@@ -84,8 +90,6 @@ pub struct Log {
     partition_dir: Mutex<Arc<PartitionDir>>,
     partition: TopicPartition,
     topic_id: Option<Uuid>,
-    /// Held during a cleaning or local retention, so that their files are not deleted or exchanged.
-    cleaning: Mutex<()>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
     /// Boxed to keep a replica in its allocator size class.
@@ -120,12 +124,18 @@ pub struct Log {
     in_use: AtomicU8,
 }
 
-/// What a log has on disk.
+/// The state of a log's files.
 #[derive(Debug, Default)]
 struct Stored {
+    /// Held during a cleaning or local retention, so that their files are not deleted or exchanged.
+    /// Taken first. Refers to a running repair, which uses the cleaner's file names.
+    cleaning: Mutex<Weak<()>>,
     listing: Mutex<Listing>,
     /// Taken after all other locks.
     durable: Mutex<Durable>,
+    listener: OnceLock<Arc<dyn DamageListener>>,
+    /// The number of damaged ranges that were found.
+    findings: AtomicU64,
 }
 
 #[derive(Debug, Default)]

@@ -10,6 +10,10 @@ pub(super) const ABSENT: i64 = i64::MAX;
 pub(super) const CONTIGUOUS_FROM: OffsetMarker = OffsetMarker("contiguous-from-");
 /// The log's own batches [start](super::crossing) at this offset.
 pub(super) const LOCAL_FROM: OffsetMarker = OffsetMarker("local-from-");
+/// Records at this offset were found damaged.
+pub(super) const DAMAGED_AT: OffsetMarker = OffsetMarker("damaged-at-");
+/// Holds no offset, but the digest of the active segment's transaction index at a clean shutdown.
+pub(super) const ABORTED: OffsetMarker = OffsetMarker("aborted-");
 
 /// A kind of marker, by the prefix of its name. No method syncs the directory.
 #[derive(Clone, Copy)]

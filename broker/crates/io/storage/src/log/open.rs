@@ -48,11 +48,16 @@ impl Log {
         }
         let found_marker = options.marker.and(scanned.marker.as_ref());
         let list = found_marker.and_then(|found| found.list.as_ref());
+        let clean_end = scanned.clean_end(&options);
         if found_marker.is_some() {
             options.log_start_offset = scanned.start_offset(&options);
             options.recovery_point = options.recovery_point.max(scanned.synced_offset());
         }
-        let found = clean_up(&partition_dir, &scanned.entries, found_marker.map(|it| it.marker))?;
+        let marker = found_marker.map(|it| it.marker);
+        let mut found = clean_up(&partition_dir, &scanned.entries, marker)?;
+        clean_end.map_or(Ok(()), |end| found.keep_last(&partition_dir, end))?;
+        list.map_or(Ok(()), |it| found.keep_listed(&partition_dir, it, options.log_start_offset))?;
+        found.remove_orphans(&partition_dir)?;
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref(), list)?;
@@ -61,12 +66,16 @@ impl Log {
         let local_from = names().find_map(|it| LOCAL_FROM.parse(it)).unwrap_or(ABSENT);
         let contiguous_from = if options.is_never_compacted { 0 } else { marker };
         (recovery.contiguous_from, recovery.local_from) = (contiguous_from, local_from);
+        // If the last segment is listed, a later one is missing without a trace.
+        let last = recovery.segments[recovery.segments.len() - 1].base();
+        recovery.clean_end = clean_end.filter(|_| last >= scanned.synced_offset());
         let has_file = names().any(|name| name == epoch::EPOCH_FILE);
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
         let were_rebuilt = !recovery.unindexed.is_empty();
-        let opened = recovery.run(scanned.entries.is_empty())?;
+        let mut opened = recovery.run(scanned.entries.is_empty())?;
+        let suspects = std::mem::take(&mut opened.suspects);
         log_opened(&options, &opened);
         let was_synced = options.clean_shutdown || options.recovery_point > opened.start;
         let has_unsynced_topic_id = adds_topic_id || (topic_id.is_some() && !was_synced);
@@ -80,6 +89,7 @@ impl Log {
         if has_unsynced_gap {
             log.flush_all()?;
         }
+        log.find_known_damage(&suspects, names())?;
         Ok(log)
     }
 
@@ -94,7 +104,6 @@ impl Log {
             partition_dir: Mutex::new(partition_dir),
             partition: options.partition,
             topic_id: None,
-            cleaning: Mutex::new(()),
             flushing: Mutex::new(()),
             stored: Box::default(),
             writer: DiskMutex::new(Writer { snapshot: opened.snapshot, ..writer }),

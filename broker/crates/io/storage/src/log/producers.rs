@@ -6,7 +6,7 @@ use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 use barnabas_records::{BatchHeader, ControlType, EndTxnMarker, Records};
 
 use super::{Log, LogError, ReadError, Writer};
-use crate::disk::{DiskError, OpenMode, PartitionDir, read_file, write_atomically};
+use crate::disk::{DiskError, OpenMode, PartitionDir, ReadMode, read_file, write_atomically};
 use crate::index::AbortedTxn;
 use crate::producer::{
     BatchMeta, CompletedTxn, Marker, OpenTransaction, Origin, ProducerAppend, ProducerEntry,
@@ -269,7 +269,7 @@ impl Log {
         start: i64,
         upper: i64,
     ) -> Result<Vec<AbortedTxn>, ReadError> {
-        self.with_view(|view| Ok(view.aborted(start, upper)?))
+        self.with_view(|view| Ok(self.aborted_in(view, ReadMode::Exact, start, upper)?))
     }
 
     /// Writes a producer snapshot at the log end offset, unless it already exists.

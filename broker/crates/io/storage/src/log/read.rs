@@ -1,11 +1,13 @@
 //! Reads, as ranges of segment files.
 
+use std::sync::Arc;
+
 use barnabas_bugs::Unpoisoned;
 
 use super::{Log, ReadError, View};
-use crate::disk::ReadMode;
+use crate::disk::{DiskError, ReadMode};
 use crate::index::AbortedTxn;
-use crate::segment::{FileRange, Segment};
+use crate::segment::{BatchLocation, FileRange, Segment, WalkError};
 
 /// The parameters of a log read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,15 +40,29 @@ impl Log {
     /// Locates the bytes starting at the batch that contains `offset`.
     ///
     /// As in Apache Kafka, the range is within one segment, may end in a partial batch when limited
-    /// by `max_bytes`, and is empty if the first batch does not fit and `min_one` is unset. Reads
-    /// no record data and does not lock the log during I/O.
+    /// by `max_bytes`, and is empty if the first batch does not fit and `min_one` is unset. Does
+    /// not lock the log during I/O. The range ends before known damage, but is not
+    /// [verified](Log::verify).
     ///
     /// # Errors
     ///
-    /// Fails with `OutOfRange` if `offset` is outside the log, or `Remote` if it is not local.
+    /// Fails with `OutOfRange` if `offset` is outside the log, `Remote` if it is not local, or
+    /// `Corrupt` if it is damaged.
     pub fn read(&self, request: &ReadRequest) -> Result<ReadResult, ReadError> {
         self.touch_for(request);
-        self.with_view(|view| read_in(view, request, ReadMode::Exact))
+        self.locate(request)
+    }
+
+    /// Like [`Log::read`], without counting as a use of the log.
+    pub(super) fn locate(&self, request: &ReadRequest) -> Result<ReadResult, ReadError> {
+        loop {
+            let findings = self.findings();
+            match self.with_view(|view| self.read_in(view, request, ReadMode::Exact)) {
+                // The damage may be elsewhere, and the next lookup avoids it.
+                Err(ReadError::Corrupt { .. }) if self.findings() != findings => {}
+                found => return found,
+            }
+        }
     }
 
     /// Like [`Log::read`], but returns `None` instead of waiting for the disk.
@@ -57,7 +73,7 @@ impl Log {
     pub fn read_cached(&self, request: &ReadRequest) -> Result<Option<ReadResult>, ReadError> {
         self.touch_for(request);
         let view = self.view.lock().unpoisoned().clone();
-        match read_in(&view, request, ReadMode::Cached) {
+        match self.read_in(&view, request, ReadMode::Cached) {
             // A missing or corrupt segment may be a mutation in progress, which `read` waits for.
             Err(ReadError::Disk(error)) if error.is_cache_miss() || error.is_not_found() => {
                 Ok(None)
@@ -73,63 +89,121 @@ impl Log {
             self.touch();
         }
     }
-}
 
-fn read_in(view: &View, request: &ReadRequest, mode: ReadMode) -> Result<ReadResult, ReadError> {
-    let ReadRequest { offset, upper, .. } = *request;
-    view.check_local(offset)?;
-    let mut result = ReadResult::default();
-    let mut index = view.floor(offset);
-    let has_room = request.max_bytes > 0 || request.min_one;
-    while has_room && offset < upper.min(view.end) && index < view.segments.len() {
-        let segment = &view.segments[index];
-        if segment.base() >= upper {
-            break;
-        }
-        match find_range(segment, readable(view, index, upper, mode)?, request, mode)? {
-            // Compaction left a gap here.
-            SegmentRead::Later => index += 1,
-            SegmentRead::Nothing => break,
-            SegmentRead::TooLarge => {
-                result.is_final = true;
+    fn read_in(
+        &self,
+        view: &View,
+        request: &ReadRequest,
+        mode: ReadMode,
+    ) -> Result<ReadResult, ReadError> {
+        let ReadRequest { offset, upper, .. } = *request;
+        view.check_local(offset)?;
+        let mut result = ReadResult::default();
+        let mut index = view.floor(offset);
+        let has_room = request.max_bytes > 0 || request.min_one;
+        while has_room && offset < upper.min(view.end) && index < view.segments.len() {
+            if view.segments[index].base() >= upper {
                 break;
             }
-            SegmentRead::Range(range) => {
-                let is_closed = index + 1 < view.segments.len();
-                result.is_final = is_closed && upper >= view.end_of(index);
-                result.range = Some(range);
-                break;
-            }
-        }
-    }
-    if request.aborted {
-        result.aborted = Some(match &result.range {
-            Some(range) => {
-                let mut until = view.end_of(index).min(upper);
-                if range.len() >= request.max_bytes {
-                    let end = range.position() + range.len() as u64;
-                    let above = view.segments[index].offset_above(mode, end)?;
-                    until = until.min(above.unwrap_or(until));
+            match self.find_range(view, index, request, mode)? {
+                // Compaction left a gap here.
+                SegmentRead::Later => index += 1,
+                SegmentRead::Nothing => break,
+                SegmentRead::TooLarge => {
+                    result.is_final = true;
+                    break;
                 }
-                view.aborted_with(mode, offset, until)?
+                SegmentRead::Range(range, is_final) => {
+                    (result.range, result.is_final) = (Some(range), is_final);
+                    break;
+                }
             }
-            None => Vec::new(),
-        });
+        }
+        if request.aborted {
+            result.aborted = Some(match &result.range {
+                Some(range) => {
+                    let mut until = view.end_of(index).min(upper);
+                    if range.len() >= request.max_bytes {
+                        let above =
+                            view.segments[index].offset_above(mode, range.positions().end)?;
+                        until = until.min(above.unwrap_or(until));
+                    }
+                    self.aborted_in(view, mode, offset, until)?
+                }
+                None => Vec::new(),
+            });
+        }
+        Ok(result)
     }
-    Ok(result)
-}
 
-/// Position up to which the segment may be read.
-fn readable(view: &View, index: usize, upper: i64, mode: ReadMode) -> Result<u64, ReadError> {
-    let segment = &view.segments[index];
-    // Bytes that were appended after the view was copied lie above its end.
-    let is_active = index + 1 == view.segments.len();
-    if upper >= view.end_of(index) && !is_active {
-        return Ok(segment.size());
+    fn find_range(
+        &self,
+        view: &View,
+        index: usize,
+        request: &ReadRequest,
+        mode: ReadMode,
+    ) -> Result<SegmentRead, WalkError> {
+        let segment = &view.segments[index];
+        // Bytes that were appended after the view was copied lie above its end.
+        let is_whole = index + 1 < view.segments.len() && request.upper >= view.end_of(index);
+        let mut limit = segment.size();
+        if !is_whole {
+            let above = segment.find_with(mode, request.upper.min(view.end));
+            limit = self.explain(segment, mode, above)?.map_or(limit, |batch| batch.position);
+        }
+        let Some(first) = self.find_checked(segment, mode, request.offset)? else {
+            return Ok(SegmentRead::Later);
+        };
+        let damage = segment.integrity.first_damage(|it| it.end.position > first.position);
+        let damage = damage.filter(|it| it.start.position < limit.max(first.position + 1));
+        if let Some(damage) = damage {
+            if damage.start.position <= first.position {
+                return Err(damage.error());
+            }
+            limit = damage.start.position;
+        }
+        let whole = usize::try_from(first.size).unwrap_or(usize::MAX);
+        let max = if request.min_one { request.max_bytes.max(whole) } else { request.max_bytes };
+        let available = usize::try_from(limit.saturating_sub(first.position)).unwrap_or(usize::MAX);
+        if available < whole {
+            self.confirm(segment, mode, first.position)?;
+            return Ok(SegmentRead::Nothing);
+        }
+        if max < whole {
+            return Ok(SegmentRead::TooLarge);
+        }
+        let range = segment.range(mode, &first, available.min(max)).map_err(WalkError::from);
+        Ok(SegmentRead::Range(self.explain(segment, mode, range)?, is_whole || damage.is_some()))
     }
-    let size = segment.size();
-    let found = segment.find_with(mode, upper.min(view.end))?;
-    Ok(found.map_or(size, |batch| batch.position))
+
+    /// Like [`Segment::find_with`], but does not mistake a damaged header for a compaction gap.
+    pub(super) fn find_checked(
+        &self,
+        segment: &Arc<Segment>,
+        mode: ReadMode,
+        offset: i64,
+    ) -> Result<Option<BatchLocation>, WalkError> {
+        let found = self.explain(segment, mode, segment.find_with(mode, offset))?;
+        if found.is_none_or(|batch| batch.base_offset > offset.max(segment.base())) {
+            self.confirm(segment, mode, found.map_or(segment.size(), |batch| batch.position))?;
+        }
+        Ok(found)
+    }
+
+    /// Checks the batches around `position`, unless they are verified.
+    fn confirm(
+        &self,
+        segment: &Arc<Segment>,
+        mode: ReadMode,
+        position: u64,
+    ) -> Result<(), WalkError> {
+        let around = position.saturating_sub(1)..segment.size().min(position + 1);
+        match mode {
+            _ if segment.integrity.is_verified(around) => Ok(()),
+            ReadMode::Cached => Err(DiskError::cache_miss().into()),
+            ReadMode::Sequential | ReadMode::Exact => self.diagnose(segment, position),
+        }
+    }
 }
 
 /// The result of a read within one segment.
@@ -140,26 +214,6 @@ enum SegmentRead {
     Nothing,
     /// The first batch exceeds `max_bytes`.
     TooLarge,
-    Range(FileRange),
-}
-
-fn find_range(
-    segment: &Segment,
-    limit: u64,
-    request: &ReadRequest,
-    mode: ReadMode,
-) -> Result<SegmentRead, ReadError> {
-    let Some(first) = segment.find_with(mode, request.offset)? else {
-        return Ok(SegmentRead::Later);
-    };
-    let whole = usize::try_from(first.size).unwrap_or(usize::MAX);
-    let max = if request.min_one { request.max_bytes.max(whole) } else { request.max_bytes };
-    let available = usize::try_from(limit.saturating_sub(first.position)).unwrap_or(usize::MAX);
-    if available == 0 {
-        return Ok(SegmentRead::Nothing);
-    }
-    if max < whole {
-        return Ok(SegmentRead::TooLarge);
-    }
-    Ok(SegmentRead::Range(segment.range(mode, &first, available.min(max))?))
+    /// The bytes, and whether appends could not add to them.
+    Range(FileRange, bool),
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_records::HEADER_LEN;
 
 use super::files::{FoundFiles, FoundSegment};
 use super::offset_marker::ABSENT;
@@ -15,7 +16,7 @@ use crate::disk::{DiskError, PartitionDir};
 use crate::epoch::EpochCache;
 use crate::marker::SegmentList;
 use crate::producer::Producers;
-use crate::segment::{Segment, Walk, can_hold};
+use crate::segment::{Segment, Walk, WalkError, can_hold};
 use crate::slice::SliceIndex;
 
 /// The recovered state from which a [`Log`] is built.
@@ -32,6 +33,8 @@ pub(super) struct RecoveredLog {
     pub(super) snapshot: Option<i64>,
     /// There is a gap above the recovery point, which 0.3.0 would mistake for lost records.
     pub(super) has_unsynced_gap: bool,
+    /// Segments with a position at which they are damaged.
+    pub(super) suspects: Vec<(Arc<Segment>, u64)>,
 }
 
 /// The state of an opening log.
@@ -48,7 +51,10 @@ pub(super) struct Recovery<'a> {
     pub(super) contiguous_from: i64,
     /// The offset of the [`crossing`](super::crossing) marker.
     pub(super) local_from: i64,
+    /// See [`ScannedDir::clean_end`](super::ScannedDir::clean_end).
+    pub(super) clean_end: Option<i64>,
     has_unsynced_gap: bool,
+    suspects: Vec<(Arc<Segment>, u64)>,
     /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
     pub(super) epochs_dirty: bool,
@@ -76,10 +82,20 @@ impl<'a> Recovery<'a> {
             if found.index_size == Some(0) {
                 segment.assume_empty_index();
             }
+            if !found.has_log {
+                segment.set_absent();
+            }
             Arc::new(segment)
         };
         let mut segments = Vec::with_capacity(found.segments.len().max(1));
         segments.extend(found.segments.iter().map(open));
+        let short = segments.iter().zip(found.segments.values());
+        let suspects = short.filter_map(|(it, found)| Some((it, found.short_size?)));
+        let suspects = suspects.map(|(segment, size)| (Arc::clone(segment), size)).collect();
+        if found.segments.last_key_value().is_some_and(|(_, last)| last.txn_index_size > 0) {
+            // A clean shutdown must know that there are entries, even if nothing has read them.
+            segments.last().map_or(Ok(()), |active| active.load_aborted())?;
+        }
         if segments.is_empty() {
             let start = options.log_start_offset.max(remote.map_or(0, |it| it.end_offset));
             segments.push(Arc::new(Segment::create(
@@ -98,7 +114,9 @@ impl<'a> Recovery<'a> {
             unindexed: missing.map(|(base, _)| *base).collect(),
             contiguous_from: ABSENT,
             local_from: ABSENT,
+            clean_end: None,
             has_unsynced_gap: false,
+            suspects,
             epochs: None,
             epochs_dirty: false,
         })
@@ -150,6 +168,7 @@ impl<'a> Recovery<'a> {
             producers,
             snapshot,
             has_unsynced_gap: self.has_unsynced_gap,
+            suspects: self.suspects,
         })
     }
 
@@ -181,7 +200,7 @@ impl<'a> Recovery<'a> {
                 }
                 end = match next_base {
                     Some(next) => next,
-                    None => segment.end_offset().map_err(|error| self.walk_error(error))?,
+                    None => self.end_of_last(&segment)?,
                 };
                 index += 1;
                 continue;
@@ -212,6 +231,27 @@ impl<'a> Recovery<'a> {
             }
         }
         self.epochs_dirty |= dirty;
+        Ok(end)
+    }
+
+    /// The end of the last segment after a clean shutdown. If that is damaged, closes the segment
+    /// where it must have ended, so that no offset is used again.
+    fn end_of_last(&mut self, segment: &Segment) -> Result<i64, LogError> {
+        let end = match (segment.end_offset(), self.clean_end.filter(|end| *end > segment.base())) {
+            (Ok(found), Some(end)) if found != end => end,
+            (Err(WalkError::Invalid { .. }), Some(end)) => end,
+            (found, _) => return found.map_err(|error| self.walk_error(error)),
+        };
+        // The zeros keep missing batches from passing for a compaction gap.
+        let (file, size) = (segment.file()?, segment.size() + HEADER_LEN as u64);
+        file.truncate(size).and_then(|()| file.sync())?;
+        let dir = || Arc::clone(self.partition_dir);
+        let closed = Arc::new(Segment::open(dir(), segment.base(), size, segment.created_ms()));
+        let active = Arc::new(Segment::create(dir(), end, self.options.now_ms)?);
+        self.partition_dir.sync()?;
+        self.suspects.push((Arc::clone(&closed), segment.size()));
+        self.segments.pop();
+        self.segments.extend([closed, active]);
         Ok(end)
     }
 
@@ -329,7 +369,8 @@ impl<'a> Recovery<'a> {
     }
 
     fn replay(&self, producers: &mut Producers, end: i64) -> Result<(), LogError> {
-        for segment in &self.segments {
+        let first = self.segments.partition_point(|it| it.base() <= producers.end());
+        for segment in &self.segments[first.saturating_sub(1)..] {
             if producers.end() >= end || segment.size() == 0 {
                 continue;
             }
@@ -348,7 +389,7 @@ impl<'a> Recovery<'a> {
         Ok(())
     }
 
-    fn walk_error(&self, error: crate::segment::WalkError) -> LogError {
+    fn walk_error(&self, error: WalkError) -> LogError {
         LogError::from_walk(self.partition_dir.dir(), error)
     }
 }

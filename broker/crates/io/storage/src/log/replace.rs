@@ -16,6 +16,7 @@ const SUFFIXES: [Suffix; 4] =
     [Suffix::Log, Suffix::OffsetIndex, Suffix::TimeIndex, Suffix::TxnIndex];
 
 /// A replacement segment being written.
+#[derive(Debug)]
 pub(super) struct StagedSegment {
     partition_dir: Arc<PartitionDir>,
     pub(super) segment: Segment,
@@ -95,11 +96,15 @@ impl Log {
     /// Durably replaces `old` with `staged`, unless the log was truncated or any of `old` was
     /// removed meanwhile. A partial failure fails the log. The staged files may then be the only
     /// copy, and the next start completes the replacement.
+    ///
+    /// If it `is_repair`, the old segment stays in the list, which may be the only evidence of its
+    /// damage. A start tolerates that entry, since the new segment has the same offsets.
     pub(super) fn replace(
         &self,
         old: &[Arc<Segment>],
         staged: &StagedSegment,
         truncations: u64,
+        is_repair: bool,
         now_ms: i64,
     ) -> Result<bool, CleanError> {
         let mut listing = self.listing();
@@ -111,7 +116,10 @@ impl Log {
         if !is_same || !is_usable || self.truncations() != truncations {
             return Err(CleanError::Interrupted);
         }
-        self.unlist_replaced(&mut listing, old[0].base()..view.end_of(first + old.len() - 1))?;
+        let offsets = old[0].base()..view.end_of(first + old.len() - 1);
+        if !is_repair {
+            self.unlist_replaced(&mut listing, offsets.clone())?;
+        }
         let mut writer = self.writer.lock().unpoisoned();
         staged.rename(Stage::Cleaned, Stage::Swap)?;
         if let Err(error) = self.swap_in(&mut writer, old, staged, now_ms) {
@@ -127,6 +135,9 @@ impl Log {
             .splice(first..first + old.len(), [cleaned]);
         drop(writer);
         self.partition_dir().sync().inspect_err(|_| self.fail())?;
+        if is_repair {
+            self.unlist_replaced(&mut listing, offsets)?;
+        }
         Ok(true)
     }
 

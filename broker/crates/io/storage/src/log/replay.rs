@@ -6,7 +6,7 @@ use super::producers::{ProducerUpdates, affects_producers, apply, reset_if_idle}
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::AbortedTxn;
 use crate::producer::{Origin, Producers};
-use crate::segment::{PositionedBatch, Segment, Walk, WalkError};
+use crate::segment::{PositionedBatch, Segment, WalkError};
 
 /// Maximum bytes read from a control batch; enough for a transaction marker.
 const MARKER_BYTES_MAX: usize = 4096;
@@ -31,7 +31,7 @@ pub(super) fn replay_below(
     mut on_abort: impl FnMut(AbortedTxn) -> Result<(), DiskError>,
 ) -> Result<(), WalkError> {
     let file = segment.file()?;
-    let mut walk = Walk::new(file.as_ref(), segment.scan_from(producers.end()), segment.size());
+    let mut walk = segment.walk_from(file.as_ref(), producers.end());
     while let Some(placed) = walk.next()? {
         if placed.header.next_offset() > until {
             break;

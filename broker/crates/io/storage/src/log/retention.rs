@@ -70,7 +70,9 @@ impl Log {
         let mut cleaning = None;
         if config.local_retention.is_some() || self.has_remote_file.load(Ordering::Acquire) {
             // Another run or a move is in progress.
-            let Ok(guard) = self.cleaning.try_lock() else { return Ok(DeletedSegments::default()) };
+            let Ok(guard) = self.stored.cleaning.try_lock() else {
+                return Ok(DeletedSegments::default());
+            };
             cleaning = Some(guard);
         }
         let mut listing = self.listing();
@@ -121,8 +123,9 @@ impl Log {
             for (segment, size) in segments.iter().zip(sizes) {
                 if let Some(first) = segment.find_with(ReadMode::Exact, start)? {
                     let file = segment.file()?;
-                    let mut walk = Walk::new(file.as_ref(), first.position, size);
-                    while let Some(batch) = walk.next()? {
+                    let mut walk = Walk::new(file.as_ref(), first.position, size)
+                        .for_reader(&segment.integrity);
+                    while let Some(batch) = self.explain(segment, ReadMode::Exact, walk.next())? {
                         if batch.header.last_offset() >= stable
                             || config.retains(
                                 batch.header.max_timestamp,

@@ -165,7 +165,7 @@ impl Log {
     /// Fails on a disk error.
     pub fn delete(&self) -> Result<(), DiskError> {
         self.deleted.store(true, Ordering::Release);
-        let _cleaning = self.cleaning.lock().unpoisoned();
+        let _cleaning = self.stored.cleaning.lock().unpoisoned();
         let mut writer = self.writer.lock().unpoisoned();
         self.fail();
         writer.retired.clear();

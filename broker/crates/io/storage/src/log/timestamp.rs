@@ -1,8 +1,9 @@
 //! ListOffsets by timestamp.
 
 use super::{Log, ReadError, View};
+use crate::disk::ReadMode;
 use crate::index::TimeEntry;
-use crate::segment::{Segment, TimestampMatch};
+use crate::segment::{Damage, Segment, TimestampMatch};
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,10 +32,17 @@ impl Log {
                     continue;
                 }
                 let largest = largest(segment)?;
-                if largest.is_none_or(|largest| largest.timestamp < timestamp) {
+                if largest.is_some_and(|largest| largest.timestamp < timestamp) {
                     continue;
                 }
-                if let Some(found) = segment.find_timestamp(timestamp, view.start)? {
+                let found = largest.map(|_| segment.find_timestamp(timestamp, view.start));
+                let found = self.explain(segment, ReadMode::Exact, found.unwrap_or(Ok(None)))?;
+                let last = found.as_ref().map_or(i64::MAX, |found| found.offset);
+                let overlaps = |it: &Damage| it.end.offset > view.start && it.start.offset <= last;
+                if let Some(damage) = segment.integrity.first_damage(overlaps) {
+                    return Err(damage.error().into());
+                }
+                if let Some(found) = found {
                     return Ok(Some(found.into()));
                 }
             }

@@ -1,5 +1,6 @@
 //! Log truncation and log start offset changes.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -9,12 +10,37 @@ use super::producers::{list_snapshots, remove_snapshot};
 use super::replay::replay;
 use super::view::View;
 use super::{Listing, Log, LogError, Writer, crossing};
-use crate::disk::DiskError;
+use crate::disk::{DiskError, ReadMode};
 use crate::producer::Producers;
 use crate::segment::{Segment, WalkError};
 use crate::slice::SliceIndex;
 
 impl Log {
+    /// The first damage that a truncation to `offset` would split, or meet when it replays the
+    /// producer state. Call first: a damaged header could also misplace the cut.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn damage_below_cut(&self, offset: i64) -> Result<Option<Range<i64>>, DiskError> {
+        let view = self.view.lock().unpoisoned().clone();
+        if offset >= view.end || offset < view.segments[0].base() {
+            return Ok(None);
+        }
+        self.verify_at(offset)?;
+        let snapshots = list_snapshots(&self.partition_dir())?.into_iter();
+        let from = snapshots.filter(|at| *at <= offset).max().unwrap_or(view.start).min(offset);
+        for segment in &view.segments[view.floor(from)..=view.floor(offset)] {
+            let checked = segment.check_headers(from..offset);
+            if let Err(WalkError::Disk(error)) = self.explain(segment, ReadMode::Exact, checked)
+                && !segment.is_deleted()
+            {
+                return Err(error);
+            }
+        }
+        Ok(self.damaged_offsets().into_iter().find(|it| it.end > from && it.start < offset))
+    }
+
     /// Removes every batch with records at or above `offset`, and all epochs that start there or
     /// later. Lowers the recovery point, which the caller must checkpoint before the next append.
     /// Returns whether any records were removed.
@@ -214,7 +240,7 @@ impl Log {
     fn rebuild_producers(&self, end: i64, now_ms: i64) -> Result<(), LogError> {
         let view = self.view.lock().unpoisoned().clone();
         let mut producers = self.restore_newest(view.start, now_ms)?;
-        for segment in view.segments.iter() {
+        for segment in &view.segments[view.floor(producers.end())..] {
             if segment.size() == 0 || producers.end() >= end {
                 continue;
             }

@@ -5,8 +5,6 @@ use std::sync::Arc;
 use barnabas_bugs::Unpoisoned;
 
 use super::{Log, ReadError};
-use crate::disk::{DiskError, ReadMode};
-use crate::index::AbortedTxn;
 use crate::segment::Segment;
 
 /// Segments in order, never empty, and the bounds of what may be read.
@@ -56,28 +54,6 @@ impl View {
     pub(super) fn push(&mut self, segment: Arc<Segment>) {
         self.end = segment.base();
         Arc::make_mut(&mut self.segments).push(segment);
-    }
-
-    /// Aborted transactions with records in `start..upper`.
-    pub(super) fn aborted(&self, start: i64, upper: i64) -> Result<Vec<AbortedTxn>, DiskError> {
-        self.aborted_with(ReadMode::Exact, start, upper)
-    }
-
-    /// Like [`View::aborted`], in the given mode.
-    pub(super) fn aborted_with(
-        &self,
-        mode: ReadMode,
-        start: i64,
-        upper: i64,
-    ) -> Result<Vec<AbortedTxn>, DiskError> {
-        let mut result = Vec::new();
-        for segment in &self.segments[self.floor(start)..] {
-            let complete = segment.aborted(mode, start, upper, &mut result)?;
-            if complete {
-                break;
-            }
-        }
-        Ok(result)
     }
 }
 

@@ -80,6 +80,11 @@ impl Segment {
         }
     }
 
+    /// Whether the transaction index had entries when it was last loaded.
+    pub(crate) fn has_aborted(&self) -> bool {
+        self.state.lock().unpoisoned().txns.entries.last().is_some()
+    }
+
     /// Indexes an aborted transaction.
     pub(crate) fn add_aborted(&self, txn: AbortedTxn) {
         let pushed = self.state.lock().unpoisoned().txns.push(&self.partition_dir, txn);

@@ -3,13 +3,17 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::io::IoSlice;
+use std::ops::Range;
+use std::sync::Arc;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchHeader;
 
 use super::tail::{TAIL_BYTES, TailCache};
-use super::{FileRange, PositionedBatch, Segment, SegmentState, Walk, WalkError};
-use crate::disk::{DiskError, OpenMode, PartitionDir, ReadMode};
+use super::{
+    Damage, FileRange, OUT_OF_ORDER, PositionedBatch, Segment, SegmentState, Walk, WalkError,
+};
+use crate::disk::{DeviceReads, DiskError, DiskFile, OpenMode, PAGE, PartitionDir, ReadMode};
 use crate::index::IndexError;
 
 /// Number of batch locations cached at the end of the active segment, so that tail reads and high
@@ -35,6 +39,16 @@ impl BatchLocation {
             last_offset: header.last_offset(),
             position,
             size: header.size() as u64,
+            appended_ms: -1,
+        }
+    }
+
+    fn of_damage(Damage { start, end, .. }: &Damage) -> Self {
+        Self {
+            base_offset: start.offset,
+            last_offset: end.offset - 1,
+            position: start.position,
+            size: end.position - start.position,
             appended_ms: -1,
         }
     }
@@ -92,7 +106,7 @@ impl RecentBatches {
 impl Segment {
     /// A range of the log file, in memory if the tail cache has it.
     pub(crate) fn range(
-        &self,
+        self: &Arc<Self>,
         mode: ReadMode,
         first: &BatchLocation,
         len: usize,
@@ -100,7 +114,8 @@ impl Segment {
         match self.read_tail(first.position, len) {
             Some(range) => self.check_in_use().map(|()| range),
             None => {
-                Ok(FileRange::new(self.file_with(mode)?, first.position, len, first.appended_ms))
+                let file = self.file_with(mode)?;
+                Ok(FileRange::new(file, first.position, len, first.appended_ms).of(self))
             }
         }
     }
@@ -116,7 +131,8 @@ impl Segment {
         Some(FileRange::in_memory(recent.tail.as_ref()?.read(position, len)?, position))
     }
 
-    /// The first batch that ends at or above `offset`; `None` if all end below.
+    /// The first batch that ends at or above `offset`; `None` if all end below. Known damage counts
+    /// as one batch.
     pub(crate) fn find(&self, offset: i64) -> Result<Option<BatchLocation>, WalkError> {
         self.find_with(ReadMode::Sequential, offset)
     }
@@ -127,24 +143,57 @@ impl Segment {
         mode: ReadMode,
         offset: i64,
     ) -> Result<Option<BatchLocation>, WalkError> {
+        let damage = self.integrity.first_damage(|it| it.end.offset > offset);
+        if let Some(damage) = damage.filter(|it| it.start.offset <= offset) {
+            return Ok(Some(BatchLocation::of_damage(&damage)));
+        }
         if let Some(found) = self.state_with(mode)?.recent.find(offset) {
             return Ok(found);
         }
-        let from = self.scan_from_with(mode, offset)?;
-        let file = self.file_with(mode)?;
-        let size = self.size();
-        let mut walk = Walk::new(file.as_ref(), from, size).with_mode(mode);
-        let mut last = None;
-        while let Some(placed) = walk.next()? {
-            if placed.header.last_offset() >= offset {
-                return Ok(Some(BatchLocation::new(&placed.header, placed.position)));
+        let (file, size) = (self.file_with(mode)?, self.size());
+        let device = DeviceReads::watch(file.as_ref());
+        let from = self.scan_from_with(mode, offset)?.max(self.intact_from(offset));
+        let (mut walk, mut last) = (self.walk(file.as_ref(), from).with_mode(mode), None);
+        let found = loop {
+            match walk.next() {
+                Ok(Some(placed)) if placed.header.last_offset() < offset => last = Some(placed),
+                found => break found,
             }
-            last = Some(placed);
+        };
+        if device.has_read() {
+            self.integrity.forget(from..last.map_or(from, |it| it.end()) + PAGE as u64, size);
         }
-        if let Some(last) = last {
+        let found = found?.map(|placed| BatchLocation::new(&placed.header, placed.position));
+        if let (None, Some(last)) = (found, last) {
             self.remember_last(&last, size);
         }
-        Ok(None)
+        Ok(found)
+    }
+
+    /// The position after the last damage below `offset`.
+    fn intact_from(&self, offset: i64) -> u64 {
+        self.integrity.last_damage_end(|end| end.offset <= offset).map_or(0, |end| end.position)
+    }
+
+    /// Iterates over the headers from the batch with `offset`, or an earlier one.
+    pub(crate) fn walk_from<'a>(&'a self, file: &'a dyn DiskFile, offset: i64) -> Walk<'a> {
+        self.walk(file, self.scan_from(offset).max(self.intact_from(offset)))
+    }
+
+    /// Fails if a header of the batches with these offsets is invalid, out of order or beyond them.
+    pub(crate) fn check_headers(&self, offsets: Range<i64>) -> Result<(), WalkError> {
+        let file = self.file()?;
+        let mut walk = self.walk_from(file.as_ref(), offsets.start);
+        let mut next = self.base;
+        while next < offsets.end
+            && let Some(PositionedBatch { position, header }) = walk.next()?
+        {
+            if header.base_offset < next || header.next_offset() > offsets.end {
+                return Err(WalkError::Invalid { position, reason: OUT_OF_ORDER });
+            }
+            next = header.next_offset();
+        }
+        Ok(())
     }
 
     /// Caches the last batch, so that later lookups at the end of an idle segment need no scan.
@@ -175,9 +224,11 @@ impl Segment {
         if self.size() == 0 {
             return Ok(self.base);
         }
-        let from = self.scan_from(i64::MAX);
+        if let Some(end) = self.integrity.last_damage_end(|end| end.position == self.size()) {
+            return Ok(end.offset);
+        }
         let file = self.file()?;
-        let mut walk = Walk::new(file.as_ref(), from, self.size());
+        let mut walk = self.walk_from(file.as_ref(), i64::MAX);
         let mut end = self.base;
         while let Some(placed) = walk.next()? {
             end = placed.header.next_offset();
@@ -197,7 +248,7 @@ impl Segment {
             return Ok(cached);
         }
         let file = self.file()?;
-        let first = match Walk::new(file.as_ref(), 0, self.size()).next() {
+        let first = match self.walk(file.as_ref(), 0).next() {
             Ok(first) => first,
             Err(WalkError::Disk(error)) => return Err(error),
             Err(WalkError::Invalid { .. }) => None,
@@ -276,6 +327,7 @@ impl SegmentState {
         self.largest = super::MaxTimestamp::Known(None);
         self.since_entry = 0;
         self.recent = RecentBatches::default();
+        segment.integrity.forget(0..segment.size(), segment.size());
         let mut walk = Walk::new(file.as_ref(), 0, segment.size());
         while let Some(placed) = walk.next()? {
             let interval = crate::config::INDEX_INTERVAL_BYTES;

@@ -1,9 +1,11 @@
 //! One segment of a log: a file of record batches with its indexes (`LogSegment`).
 
+mod absent;
 mod append;
 mod batches;
 mod find;
 mod frames;
+mod integrity;
 mod range;
 mod recover;
 mod remove;
@@ -12,16 +14,22 @@ mod tail;
 mod time;
 mod walk;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_disk::DiskMutex;
+use barnabas_records::BatchError;
 
 pub(crate) use self::append::{AppendFailure, PendingBatch, can_hold};
-pub(crate) use self::batches::StoredBatches;
+pub use self::batches::Boundary;
+pub(crate) use self::batches::{Span, StoredBatches};
+pub(crate) use self::find::BatchLocation;
 use self::find::RecentBatches;
 pub(crate) use self::frames::{Frames, Stored, has_message};
+pub(crate) use self::integrity::Damage;
+use self::integrity::Integrity;
 pub use self::range::FileRange;
 pub(crate) use self::recover::RecoverError;
 pub(crate) use self::time::TimestampMatch;
@@ -31,6 +39,8 @@ use crate::disk::{
 };
 pub(crate) use crate::file_names::{Stage, Suffix, file_name, parse_file_name};
 use crate::index::{IndexError, OffsetIndex, TimeEntry, TimeIndex, TxnIndex};
+
+const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
 
 /// A segment's file handles, size and indexes. The log's writer lock serializes appends; other
 /// operations may run concurrently.
@@ -44,6 +54,9 @@ pub(crate) struct Segment {
     deleted: AtomicBool,
     /// Whether the file was used since the last [`Segment::is_idle`] call.
     touched: AtomicBool,
+    /// The file is known to be missing, and reads as an empty one.
+    is_absent: AtomicBool,
+    pub(crate) integrity: Integrity,
     state: DiskMutex<SegmentState>,
 }
 
@@ -96,6 +109,8 @@ impl Segment {
             size: AtomicU64::new(size),
             deleted: AtomicBool::new(false),
             touched: AtomicBool::new(true),
+            is_absent: AtomicBool::new(false),
+            integrity: Integrity::new(size),
             state: DiskMutex::new(state),
         }
     }
@@ -146,6 +161,11 @@ impl Segment {
         self.size.load(Ordering::Acquire)
     }
 
+    /// The place before the first batch.
+    pub(crate) fn start(&self) -> Boundary {
+        Boundary { position: 0, offset: self.base }
+    }
+
     /// Whether the segment is deleted or pending deletion.
     pub(crate) fn is_deleted(&self) -> bool {
         self.deleted.load(Ordering::Acquire)
@@ -163,7 +183,22 @@ impl Segment {
     /// Opens the log file. Fails with `NotFound` after deletion, since another segment may reuse
     /// the name.
     pub(crate) fn file(&self) -> Result<Arc<dyn DiskFile>, DiskError> {
-        self.opened().map(|opened| opened.file)
+        self.opened().map(|opened| opened.file).or_else(|error| self.or_absent(error))
+    }
+
+    /// Opens the log file for reads that bypass the page cache.
+    pub(crate) fn uncached_file(&self) -> Result<Arc<dyn DiskFile>, DiskError> {
+        let file = self.partition_dir.disk().open(&self.path(), OpenMode::Uncached)?;
+        self.check_in_use().map(|()| file)
+    }
+
+    /// Iterates over the headers of `file`, which is this segment's, for a reader.
+    fn walk<'a>(&'a self, file: &'a dyn DiskFile, position: u64) -> Walk<'a> {
+        Walk::new(file, position, self.size()).for_reader(&self.integrity)
+    }
+
+    fn path(&self) -> PathBuf {
+        self.partition_dir.path(&file_name(self.base, Suffix::Log))
     }
 
     /// Like [`Segment::file`], with the handle id needed for writes.
@@ -182,8 +217,7 @@ impl Segment {
             return Ok(());
         }
         self.slot.close();
-        let path = self.partition_dir.path(&file_name(self.base, Suffix::Log));
-        Err(DiskError::new("open", &path, std::io::ErrorKind::NotFound.into()))
+        Err(DiskError::new("open", &self.path(), std::io::ErrorKind::NotFound.into()))
     }
 
     /// Size of the larger of the offset and time indexes, bytes.

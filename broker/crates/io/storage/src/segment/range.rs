@@ -2,19 +2,19 @@
 
 use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use barnabas_disk::thread_read_bytes;
 use bytes::Bytes;
 
-use crate::disk::{DiskError, DiskFile, ReadMode, read_full_with};
+use super::{Boundary, Segment};
+use crate::disk::{DeviceReads, DiskError, DiskFile, PAGE, ReadMode, read_full_with};
 
 /// Age up to which the last batches of a log are assumed to be in the page cache.
 const LIVE_MS: u64 = 5_000;
 /// Distance between the bytes that [`FileRange::is_cached`] probes.
 const PROBE_STRIDE: usize = 64 << 10;
-const PAGE: usize = 4096;
 
 /// An immutable byte range of a segment file. Keeps the file open even if the segment is deleted.
 ///
@@ -30,7 +30,8 @@ pub struct FileRange {
 
 #[derive(Clone, Debug)]
 enum Source {
-    File(Arc<dyn DiskFile>),
+    /// With its segment, unless the bytes need no verification.
+    File(Arc<dyn DiskFile>, Option<Arc<Segment>>),
     Memory(Bytes),
 }
 
@@ -41,7 +42,36 @@ impl FileRange {
         len: usize,
         appended_ms: i64,
     ) -> Self {
-        Self { source: Source::File(file), position, len, appended_ms }
+        Self { source: Source::File(file, None), position, len, appended_ms }
+    }
+
+    pub(super) fn of(mut self, segment: &Arc<Segment>) -> Self {
+        if let Source::File(_, origin) = &mut self.source {
+            *origin = Some(Arc::clone(segment));
+        }
+        self
+    }
+
+    /// The segment, its file, and the start of a range that was not sliced.
+    pub(crate) fn origin(&self) -> Option<(&Arc<Segment>, &Arc<dyn DiskFile>, Boundary)> {
+        let Source::File(file, Some(segment)) = &self.source else { return None };
+        Some((segment, file, Boundary { position: self.position, ..segment.start() }))
+    }
+
+    pub(crate) fn positions(&self) -> Range<u64> {
+        self.position..self.position + self.len as u64
+    }
+
+    /// Whether the bytes need no [`Log::verify`](crate::Log::verify) as long as they are cached.
+    #[must_use]
+    pub fn is_verified(&self) -> bool {
+        self.origin().is_none_or(|(segment, ..)| segment.integrity.is_verified(self.positions()))
+    }
+
+    fn forget_verified(&self) {
+        if let Some((segment, ..)) = self.origin() {
+            segment.integrity.forget(self.positions(), segment.size());
+        }
     }
 
     /// The first `len` bytes of a file that no longer changes.
@@ -60,7 +90,7 @@ impl FileRange {
     #[must_use]
     pub fn os_file(&self) -> Option<&Arc<File>> {
         match &self.source {
-            Source::File(file) => file.os_file(),
+            Source::File(file, _) => file.os_file(),
             Source::Memory(_) => None,
         }
     }
@@ -95,7 +125,7 @@ impl FileRange {
         let skip = skip.min(self.len);
         let len = max.min(self.len - skip);
         let source = match &self.source {
-            Source::File(file) => Source::File(Arc::clone(file)),
+            Source::File(..) => self.source.clone(),
             Source::Memory(bytes) => Source::Memory(bytes.slice(skip..skip + len)),
         };
         Self { source, position: self.position + skip as u64, len, ..*self }
@@ -111,34 +141,37 @@ impl FileRange {
     #[must_use]
     pub fn is_cached(&self) -> bool {
         static PROBES: AtomicUsize = AtomicUsize::new(0);
-        let Source::File(file) = &self.source else { return true };
+        let Source::File(file, _) = &self.source else { return true };
         // A miss makes the kernel read the sampled page, so the next probe must sample others.
         let shift = PROBES.fetch_add(PAGE, Ordering::Relaxed);
-        // A sample also succeeds if the device returns its page before the system call ends.
-        let requested = || file.os_file().and_then(|_| thread_read_bytes());
-        let before = requested();
-        samples(self.len, shift)
-            .all(|at| file.read_with(ReadMode::Cached, &mut [0], self.position + at as u64).is_ok())
-            && requested() == before
+        let device = DeviceReads::watch(file.as_ref());
+        let probe = |at| file.read_with(ReadMode::Cached, &mut [0], self.position + at as u64);
+        let is_cached = samples(self.len, shift).all(|at| probe(at).is_ok_and(|read| read == 1))
+            && !device.has_read();
+        if !is_cached {
+            self.forget_verified();
+        }
+        is_cached
     }
 
-    /// Reads the bytes into memory: blocks on the disk.
+    /// Reads the bytes into memory without verifying them. Blocks on the disk.
     ///
     /// # Errors
     ///
     /// Fails on a disk error or if the file is shorter than it was.
     pub fn read(&self) -> Result<Bytes, DiskError> {
-        self.read_with(ReadMode::Sequential)
+        self.forget_verified();
+        self.read_with(if self.origin().is_some() { ReadMode::Exact } else { ReadMode::Sequential })
     }
 
-    /// Reads the bytes into memory.
+    /// Reads the bytes into memory, for a caller that verifies them or has just done so.
     ///
     /// # Errors
     ///
     /// See [`FileRange::read`] and [`ReadMode::Cached`].
     pub fn read_with(&self, mode: ReadMode) -> Result<Bytes, DiskError> {
         let file = match &self.source {
-            Source::File(file) => file,
+            Source::File(file, _) => file,
             Source::Memory(bytes) => return Ok(bytes.clone()),
         };
         let mut buffer = vec![0; self.len];
@@ -149,23 +182,33 @@ impl FileRange {
         Ok(buffer.into())
     }
 
-    /// Reads the bytes into memory; `None` if that would wait for the disk.
+    /// Reads the bytes into memory; `None` if that would wait for the disk, or they are unverified.
     ///
     /// # Errors
     ///
     /// See [`FileRange::read`].
     pub fn read_cached(&self, wall_ms: impl Fn() -> i64) -> Result<Option<Bytes>, DiskError> {
+        let file = match &self.source {
+            Source::File(file, _) => file,
+            Source::Memory(bytes) => return Ok(Some(bytes.clone())),
+        };
+        let is_live = self.is_live(wall_ms());
         // A miss makes the kernel read all requested pages, so probe a large range first.
-        if self.len > PROBE_STRIDE && !self.is_live(wall_ms()) && !self.is_cached() {
+        let is_worthwhile = || self.is_verified() && (self.len <= PROBE_STRIDE || self.is_cached());
+        if !is_live && !is_worthwhile() {
             return Ok(None);
         }
+        let device = (!is_live).then(|| DeviceReads::watch(file.as_ref()));
         match self.read_with(ReadMode::Cached) {
-            Err(error) if error.is_cache_miss() => {
-                let is_unknown = error.source.kind() == ErrorKind::Unsupported;
-                let is_cached = is_unknown && self.is_live(wall_ms());
-                is_cached.then(|| self.read_with(ReadMode::Exact)).transpose()
+            Ok(bytes) if !device.is_some_and(|device| device.has_read()) => Ok(Some(bytes)),
+            Err(error) if is_live && error.source.kind() == ErrorKind::Unsupported => {
+                self.read_with(ReadMode::Exact).map(Some)
             }
-            read => read.map(Some),
+            // The blocking read reports errors.
+            _ => {
+                self.forget_verified();
+                Ok(None)
+            }
         }
     }
 }

@@ -6,13 +6,12 @@ use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchError;
 
 use super::{
-    MaxTimestamp, PositionedBatch, RecentBatches, Segment, SegmentState, Walk, WalkError, check_crc,
+    MaxTimestamp, OUT_OF_ORDER, PositionedBatch, RecentBatches, Segment, SegmentState, Walk,
+    WalkError, check_crc,
 };
 use crate::config::LogConfig;
 use crate::disk::{DiskFile, FileLease, ReadMode};
 use crate::index::{IndexError, TimeEntry};
-
-const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
 
 /// The result of recovering a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,6 +98,7 @@ impl Segment {
         }
         state.unsynced.record(&self.partition_dir, handle);
         self.size.store(position, Ordering::Release);
+        self.integrity.truncate(position);
         Ok(Recovered { end_offset: next, truncated })
     }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use barnabas_bugs::Unpoisoned;
 
 use super::{MaxTimestamp, RecentBatches, Segment, Suffix, WalkError, file_name};
-use crate::disk::{DiskError, FileLease};
+use crate::disk::{DiskError, FileLease, OpenMode};
 use crate::index::IndexError;
 
 impl Segment {
@@ -26,11 +26,16 @@ impl Segment {
             }
         }
         let old = self.size();
+        if self.is_absent.load(Ordering::Acquire) {
+            self.slot.close();
+            self.partition_dir.disk().open(&self.path(), OpenMode::Create)?;
+        }
         let FileLease { file, handle } = self.opened()?;
         let truncated = file.truncate(first.position);
         state.unsynced.record(&self.partition_dir, handle);
         truncated?;
         self.size.store(first.position, Ordering::Release);
+        self.integrity.truncate(first.position);
         state.since_entry = 0;
         state.recent = RecentBatches::default();
         if first.position == 0 {

@@ -6,9 +6,10 @@ use std::sync::{Arc, MutexGuard};
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Segment, SegmentState, Suffix, Walk, WalkError, file_name};
+use super::{Boundary, Segment, SegmentState, Suffix, WalkError, file_name};
 use crate::disk::{DiskError, DiskFile, OpenMode, PartitionDir, ReadMode};
 use crate::index::{AbortedTxn, IndexError, OffsetEntry};
+use crate::marker::Fingerprint;
 
 impl Segment {
     /// Locks the state. [`ReadMode::Cached`] does not wait for a holder that is writing an index.
@@ -111,7 +112,7 @@ impl Segment {
     /// Whether the headers are valid and in order from `from` to the first batch after `position`.
     fn is_intact_around(&self, from: u64, position: u64) -> Result<bool, DiskError> {
         let file = self.file()?;
-        let (mut walk, mut next) = (Walk::new(file.as_ref(), from, self.size()), self.base);
+        let (mut walk, mut next) = (self.walk(file.as_ref(), from), self.base);
         loop {
             match walk.next() {
                 Ok(Some(placed)) if placed.header.base_offset < next => return Ok(false),
@@ -133,7 +134,7 @@ impl Segment {
         entry: OffsetEntry,
     ) -> Result<bool, DiskError> {
         let file = self.file_with(mode)?;
-        let mut walk = Walk::new(file.as_ref(), entry.position.into(), self.size()).with_mode(mode);
+        let mut walk = self.walk(file.as_ref(), entry.position.into()).with_mode(mode);
         let batch = walk.next_valid()?;
         Ok(batch.is_some_and(|it| (self.base..=entry.offset).contains(&it.header.base_offset)))
     }
@@ -149,6 +150,16 @@ impl Segment {
         Ok(found?.flatten())
     }
 
+    /// The last known place between batches below `position`, or at it if damage ends there.
+    pub(crate) fn boundary_before(&self, position: u64) -> Result<Boundary, DiskError> {
+        let indexed = self.search_sorted(ReadMode::Exact, |state, dir| {
+            state.offsets.position_below(dir, position)
+        })?;
+        let indexed = Boundary { position: indexed.flatten().unwrap_or(0), ..self.start() };
+        let intact_from = self.integrity.last_damage_end(|end| end.position <= position);
+        Ok(intact_from.filter(|it| it.position >= indexed.position).unwrap_or(indexed))
+    }
+
     /// Collects the aborted transactions with records in `start..upper`. Returns whether later
     /// segments can be skipped.
     pub(crate) fn aborted(
@@ -157,22 +168,24 @@ impl Segment {
         start: i64,
         upper: i64,
         aborted: &mut Vec<AbortedTxn>,
-    ) -> Result<bool, DiskError> {
+    ) -> Result<bool, IndexError> {
         let collected = self.search(mode, |state, dir| {
             let mut found = Vec::new();
             Ok((state.txns.collect(dir, start, upper, &mut found)?, found))
         });
-        match collected {
-            Ok((is_complete, found)) => {
-                aborted.extend(found);
-                self.check_in_use().map(|()| is_complete)
-            }
-            Err(IndexError::Disk(error)) => Err(error),
-            Err(error @ IndexError::Corrupt { .. }) => {
-                let source = std::io::Error::new(std::io::ErrorKind::InvalidData, error);
-                let name = file_name(self.base, Suffix::TxnIndex);
-                Err(DiskError::new("read", &self.partition_dir.path(&name), source))
-            }
-        }
+        self.check_in_use()?;
+        let (is_complete, found) = collected?;
+        aborted.extend(found);
+        Ok(is_complete)
+    }
+
+    /// Has reads compare the transaction index of a closed segment with `fingerprint`.
+    pub(crate) fn set_txn_fingerprint(&self, fingerprint: Fingerprint) {
+        self.state.lock().unpoisoned().txns.set_fingerprint(fingerprint);
+    }
+
+    /// Durably replaces the transaction index of a closed segment.
+    pub(crate) fn replace_aborted(&self, aborted: &[AbortedTxn]) -> Result<(), DiskError> {
+        self.state.lock().unpoisoned().txns.replace(&self.partition_dir, aborted)
     }
 }

@@ -6,9 +6,7 @@ use std::ops::ControlFlow;
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::{HEADER_LEN, TimestampType, scan::scan};
 
-use super::{
-    MaxTimestamp, PositionedBatch, Segment, SegmentState, Suffix, Walk, WalkError, file_name,
-};
+use super::{MaxTimestamp, PositionedBatch, Segment, SegmentState, Suffix, WalkError, file_name};
 use crate::disk::{DiskError, DiskFile, ReadMode, read_full};
 use crate::index::{IndexError, TimeEntry};
 
@@ -74,7 +72,7 @@ impl Segment {
             return Ok(last);
         }
         let file = self.file()?;
-        let mut walk = Walk::new(file.as_ref(), from, self.size());
+        let mut walk = self.walk(file.as_ref(), from);
         let mut largest: Option<TimeEntry> = None;
         let timestamp_of = |entry: Option<TimeEntry>| entry.map_or(-1, |entry| entry.timestamp);
         let is_intact = loop {
@@ -102,7 +100,7 @@ impl Segment {
     pub(crate) fn newest_record_ms(&self, start: i64) -> Result<Option<i64>, WalkError> {
         let file = self.file()?;
         let from = self.scan_from_with(ReadMode::Exact, start)?;
-        let mut walk = Walk::new(file.as_ref(), from, self.size());
+        let mut walk = self.walk(file.as_ref(), from);
         let mut newest = None;
         while let Some(placed) = walk.next()? {
             let header = &placed.header;
@@ -159,7 +157,7 @@ impl Segment {
         };
         let Some(first) = self.find_with(mode, older.max(start))? else { return Ok(None) };
         let file = self.file()?;
-        let mut walk = Walk::new(file.as_ref(), first.position, self.size());
+        let mut walk = self.walk(file.as_ref(), first.position);
         while let Some(placed) = walk.next()? {
             if placed.header.max_timestamp < timestamp {
                 continue;
@@ -174,7 +172,7 @@ impl Segment {
     /// Whether the batch with the entry's offset has its timestamp.
     fn has_timestamp_of(&self, entry: TimeEntry) -> Result<bool, WalkError> {
         let Some(batch) = self.find_with(ReadMode::Exact, entry.offset)? else { return Ok(false) };
-        let placed = Walk::new(self.file()?.as_ref(), batch.position, self.size()).next()?;
+        let placed = self.walk(self.file()?.as_ref(), batch.position).next()?;
         Ok(placed.is_some_and(|placed| placed.header.max_timestamp == entry.timestamp))
     }
 }

@@ -4,7 +4,8 @@ use barnabas_records::crc::Crc32c;
 use barnabas_records::header::CRC_COVERED_FROM;
 use barnabas_records::{BatchError, BatchHeader, HEADER_LEN};
 
-use crate::disk::{DiskError, DiskFile, ReadMode, read_full, read_full_with};
+use super::Integrity;
+use crate::disk::{DiskError, DiskFile, ReadMode, read_full, read_full_with, read_salvaging};
 
 /// Read-ahead, bytes. Covers several small batches and wastes little on large ones.
 const READ_AHEAD: usize = 4096;
@@ -42,11 +43,18 @@ pub(crate) struct Walk<'a> {
     window: Vec<u8>,
     window_at: u64,
     mode: ReadMode,
+    integrity: Option<&'a Integrity>,
 }
 
 impl<'a> Walk<'a> {
     pub(crate) fn new(file: &'a dyn DiskFile, position: u64, end: u64) -> Self {
-        Self { file, position, end, window: Vec::new(), window_at: 0, mode: ReadMode::Sequential }
+        let mode = ReadMode::Sequential;
+        Self { file, position, end, window: Vec::new(), window_at: 0, mode, integrity: None }
+    }
+
+    /// Treats unreadable sectors as invalid batches, and pages from the disk as unverified.
+    pub(crate) fn for_reader(self, integrity: &'a Integrity) -> Self {
+        Self { integrity: Some(integrity), ..self }
     }
 
     pub(crate) fn with_mode(self, mode: ReadMode) -> Self {
@@ -87,13 +95,27 @@ impl<'a> Walk<'a> {
         if self.position < self.window_at || needed > window_end {
             let len = usize::try_from(self.end - self.position).unwrap_or(READ_AHEAD);
             self.window.resize(len.min(READ_AHEAD), 0);
-            let read = read_full_with(self.mode, self.file, &mut self.window, self.position)?;
+            let read = self.read_window()?;
             self.window.truncate(read);
             self.window_at = self.position;
         }
         let from = usize::try_from(self.position - self.window_at).unwrap_or(0);
         let bytes = self.window.get(from..).unwrap_or_default();
         Ok(&bytes[..bytes.len().min(HEADER_LEN)])
+    }
+
+    fn read_window(&mut self) -> Result<usize, DiskError> {
+        let Self { file, position, mode, .. } = *self;
+        let Some(integrity) = self.integrity else {
+            return read_full_with(mode, file, &mut self.window, position);
+        };
+        let read = read_salvaging(mode, file, &mut self.window, position);
+        match mode {
+            ReadMode::Cached if read.is_ok() => {}
+            ReadMode::Sequential => integrity.forget(position..self.end, self.end),
+            _ => integrity.forget(position..position + self.window.len() as u64, self.end),
+        }
+        Ok(read?.0)
     }
 }
 

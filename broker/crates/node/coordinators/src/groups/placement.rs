@@ -79,7 +79,7 @@ fn scan_range(
     evidence: &mut PlacementEvidence,
 ) -> Result<(), LoadError> {
     for_each_batch(&replica.log, offsets, buffer_bytes, |batch| {
-        if batch.header.is_control() || batch.verify().is_err() {
+        if batch.header.is_control() {
             return Ok(());
         }
         let payload = batch.decompress(BATCH_MAX_BYTES)?;

@@ -91,7 +91,7 @@ impl Partitions {
 
     fn is_candidate(&self, replica: &Replica) -> bool {
         let is_available = !replica.is_offline() && !replica.log.is_deleted();
-        if !replica.settings().log.compact || !is_available {
+        if !replica.settings().log.compact || !is_available || replica.log.is_damaged() {
             return false;
         }
         let logs = self.cleaner.logs();

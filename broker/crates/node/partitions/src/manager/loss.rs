@@ -22,6 +22,8 @@ pub(super) enum Loss {
     /// Treated like [`Loss::Tail`].
     #[error("the last segment, with base offset {0}, is missing")]
     LastSegment(i64),
+    #[error("the records that recovery needs are damaged")]
+    Unreadable,
 }
 
 /// The action to take for an incomplete log.

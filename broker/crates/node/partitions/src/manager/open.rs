@@ -82,7 +82,10 @@ impl OpenJob {
     fn action_for(&self, loss: Loss) -> LossAction {
         match loss {
             Loss::Tail { .. } | Loss::LastSegment(_) => self.tail_action,
-            Loss::Directory | Loss::Segment(_) | Loss::End { .. } => self.loss_action,
+            Loss::Unreadable if self.loss_action == LossAction::Accept => LossAction::Wait,
+            Loss::Directory | Loss::Segment(_) | Loss::End { .. } | Loss::Unreadable => {
+                self.loss_action
+            }
         }
     }
 }
@@ -191,6 +194,7 @@ impl Partitions {
         let replica = Arc::new(Replica::new(key, dir, log, core, settings, counters));
         replica.apply_metadata(&role_of(&image), self.clock.monotonic_ms());
         self.replicas.insert(&replica);
+        self.damage.watch(&replica);
         self.waiters.mark_lagging(&replica);
         chosen_dir.release(&partition);
         self.unopened.take_pending(&key);
@@ -213,7 +217,10 @@ impl Partitions {
         match error {
             OpenError::Incomplete(loss) => {
                 if self.unopened.record_unknown(key) {
-                    let next = if opening.image.replicas.len() == 1 {
+                    let next = if *loss == Loss::Unreadable {
+                        "it stays offline until another replica leads; if none can, stop the \
+                         broker, and restore or remove the partition directory"
+                    } else if opening.image.replicas.len() == 1 {
                         "it is the only one, and resumes with the records that are left"
                     } else {
                         "it stays offline until another replica leads; if none can, stop the \
@@ -222,7 +229,7 @@ impl Partitions {
                     let partition = opening.partition();
                     tracing::error!(%partition, %loss, "the replica has lost records; {next}");
                 }
-                if matches!(loss, Loss::End { .. } | Loss::Tail { .. }) {
+                if matches!(loss, Loss::End { .. } | Loss::Tail { .. } | Loss::Unreadable) {
                     self.unopened.record_loss(key, *loss);
                 }
                 // The action also depends on topic configs and fencing, whose changes do not
@@ -245,12 +252,7 @@ impl Partitions {
                 }
             }
             OpenError::Log(error) => {
-                tracing::error!(
-                    partition = %key,
-                    %error,
-                    "partition is offline; to replicate it again, stop the broker and remove the \
-                     partition directory"
-                );
+                tracing::error!(partition = %key, %error, "partition is offline until a restart");
                 self.report(opening, Uuid::LOST_DIR);
             }
         }
@@ -488,12 +490,18 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         check_loss_allowed(job, Loss::Segment(base))?;
         if job.loss_action == LossAction::Replicate {
             // A follower fetches from its log end only, so the gap would stay.
-            remove(job, &options.dir)?;
-            return open_log(&OpenJob { found: None, is_missing: false, ..job.clone() });
+            return replace(job, &options.dir);
         }
         Log::keep_start(disk, &options, scanned, base)?;
     }
-    let log = recover(job, options, found.as_ref(), checkpointed.recovery_point)?;
+    let log = match recover(job, options, found.as_ref(), checkpointed.recovery_point) {
+        Err(OpenError::Log(error)) if error.is_damage() => {
+            tracing::error!(partition = %job.partition, %error, "failed to recover a log");
+            check_loss_allowed(job, Loss::Unreadable)?;
+            return replace(job, &job.dir.path_of(&job.partition));
+        }
+        recovered => recovered?,
+    };
     // Share one copy between the logs.
     log.set_config(Arc::clone(&job.settings.log));
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
@@ -514,7 +522,7 @@ fn recover(
     found: Option<&ScannedDir>,
     checkpointed: i64,
 ) -> Result<Log, OpenError> {
-    if let Some(base) = found.and_then(Log::missing_last_segment) {
+    if let Some(base) = found.and_then(|found| Log::missing_last_segment(&options, found)) {
         check_loss_allowed(job, Loss::LastSegment(base))?;
     }
     let listed = found.map_or(0, ScannedDir::synced_offset);
@@ -574,13 +582,15 @@ fn check_loss_allowed(job: &OpenJob, loss: Loss) -> Result<(), Loss> {
     Ok(())
 }
 
-/// Deletes the directory of a log that is not open. The next start finishes an interrupted call.
-fn remove(job: &OpenJob, path: &Path) -> Result<(), DiskError> {
+/// Deletes the directory of a log that is not open, and creates an empty log. The next start
+/// finishes an interrupted deletion.
+fn replace(job: &OpenJob, path: &Path) -> Result<Log, OpenError> {
     let deleted = job.dir.path.join(job.partition.deleted_directory(machine::random()));
     job.dir.disk.rename(path, &deleted)?;
     job.dir.release(&job.partition);
     job.dir.disk.sync_dir(&job.dir.path)?;
-    job.dir.disk.remove_dir(&deleted)
+    job.dir.disk.remove_dir(&deleted)?;
+    open_log(&OpenJob { found: None, is_missing: false, ..job.clone() })
 }
 
 /// Renames the claimed directory to `target` and scans it. The log of an earlier topic with the

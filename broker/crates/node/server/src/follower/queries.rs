@@ -62,8 +62,8 @@ impl LeaderLog<'_> {
             }],
             ..ListOffsetsRequest::default()
         };
-        let response =
-            self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let to = address(self.node, self.broker)?;
+        let response = self.node.cluster.peers.call(&to, request, timeout(self.node)).await;
         let response = response.inspect_err(|error| {
             tracing::debug!(broker = self.broker, %error, "failed to list the leader's offsets");
         });
@@ -83,8 +83,8 @@ impl LeaderLog<'_> {
                 }],
             }],
         };
-        let response =
-            self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let to = address(self.node, self.broker)?;
+        let response = self.node.cluster.peers.call(&to, request, timeout(self.node)).await;
         let response = response.inspect_err(|error| {
             tracing::debug!(broker = self.broker, %error, "failed to query the leader's epochs");
         });
@@ -92,16 +92,16 @@ impl LeaderLog<'_> {
         let end = EpochEnd { epoch: found.leader_epoch, end_offset: found.end_offset };
         (found.error_code == ErrorCode::NONE).then_some(end)
     }
+}
 
-    fn address(&self) -> Option<PeerAddress> {
-        let image = self.node.cluster.image.load();
-        let endpoint =
-            self.node.replicas.replication.endpoint(image.cluster.broker(self.broker)?)?;
-        Some(PeerAddress { id: self.broker, host: endpoint.host.clone(), port: endpoint.port })
-    }
+/// The inter-broker endpoint of a broker.
+pub(super) fn address(node: &Node, id: i32) -> Option<PeerAddress> {
+    let image = node.cluster.image.load();
+    let endpoint = node.replicas.replication.endpoint(image.cluster.broker(id)?)?;
+    Some(PeerAddress { id, host: endpoint.host.clone(), port: endpoint.port })
+}
 
-    fn timeout(&self) -> Duration {
-        let timeout = FetchTimeout::new(self.node.replicas.replication.socket_timeout_ms);
-        Duration::from_millis(timeout.ms().unsigned_abs())
-    }
+pub(super) fn timeout(node: &Node) -> Duration {
+    let timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
+    Duration::from_millis(timeout.ms().unsigned_abs())
 }

@@ -88,7 +88,7 @@ fn read_local(replica: &Replica, offset: i64) -> Option<usize> {
         producer_id: it.producer_id,
         first_offset: it.first_offset,
     });
-    Some(leading_markers(range.read().ok()?, aborted.collect(), offset))
+    Some(leading_markers(replica.log.load(&range).ok()?, aborted.collect(), offset))
 }
 
 async fn fetch(

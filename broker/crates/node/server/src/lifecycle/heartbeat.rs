@@ -7,7 +7,9 @@ use std::time::Duration;
 use barnabas_client::Credentials;
 use barnabas_metadata::image::BrokerImage;
 use barnabas_runtime::machine;
-use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+use barnabas_wire::api::broker_heartbeat::{
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse, DamagedPartition,
+};
 use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::{Mutex, oneshot, watch};
@@ -262,6 +264,14 @@ impl HeartbeatSender {
         }
     }
 
+    /// The damaged replicas, leaders first.
+    fn damaged(&self) -> Vec<DamagedPartition> {
+        let mut replicas = self.node.replicas.partitions.damaged();
+        replicas.sort_by_cached_key(|replica| replica.leading_epoch().is_none());
+        let keys = replicas.iter().take(DamagedPartition::LIMIT).map(|replica| replica.key);
+        keys.map(|key| DamagedPartition { topic_id: key.topic, partition: key.partition }).collect()
+    }
+
     async fn heartbeat(&self, want_shut_down: bool) -> HeartbeatOutcome {
         let space = self.node.replicas.partitions.space_report().await;
         let offline: Vec<_> =
@@ -279,7 +289,7 @@ impl HeartbeatSender {
             full_log_dirs: space.full,
             spacious_log_dirs: space.spacious,
             tenant_usage,
-            damaged_partitions: Vec::new(),
+            damaged_partitions: self.damaged(),
         };
         match self.node.cluster.controller.call(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {

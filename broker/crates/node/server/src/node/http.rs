@@ -29,6 +29,11 @@ impl HttpServer for Node {
         gauges.offline_log_dirs.set(count(self.replicas.partitions.offline_dir_count()));
         gauges.cold_reads.set(count(dirs.iter().map(|dir| dir.reads.pending()).sum()));
         gauges.full_log_dirs.set(count(dirs.iter().filter(|dir| dir.is_full()).count()));
+        let (partitions, damage) = (&self.replicas.partitions, &self.monitoring.metrics.damage);
+        let damaged = partitions.damaged();
+        let ranges = damaged.iter().flat_map(|replica| partitions.damage.report(replica).offsets);
+        damage.lost_ranges.set(count(ranges.filter(|(_, is_lost)| *is_lost).count()));
+        damage.replicas.set(count(damaged.len()));
         let replicas = self.replicas.partitions.all();
         let lags = replicas
             .iter()

@@ -3,6 +3,7 @@
 mod cluster;
 mod compaction;
 mod consumers;
+mod damage;
 mod failover;
 mod followers;
 mod idle;

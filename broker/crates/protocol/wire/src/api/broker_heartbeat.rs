@@ -37,6 +37,11 @@ pub struct DamagedPartition {
     pub partition: i32,
 }
 
+impl DamagedPartition {
+    /// The most that one heartbeat reports.
+    pub const LIMIT: usize = 10_000;
+}
+
 /// A tenant's usage, with one element per measured quantity.
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct TenantTallies {

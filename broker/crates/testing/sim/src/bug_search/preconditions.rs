@@ -108,7 +108,11 @@ const PRECONDITIONS: &[Precondition] = &[
     (|it| it.faults.deletion, &[Bug::LowerLogStart]),
     (|it| it.faults.removed_log_dirs, &[Bug::KeepLostReplicaEligible]),
     (|it| it.faults.lasting_narrow_link, &[Bug::LimitWholeFetch]),
-    (|it| it.workload.compaction, &[Bug::CleanMarkersEarly]),
+    (|it| it.workload.compaction, &[Bug::CleanMarkersEarly, Bug::RepairWithoutCleaning]),
+    (
+        |it| it.faults.rot,
+        &[Bug::RepairWithoutCleaning, Bug::RepairWithoutRecords, Bug::ServeUnverified],
+    ),
     (|it| it.workload.corrupt_batches, &[Bug::IgnoreSequences]),
     // Metadata.
     (|it| it.faults.voters, &[Bug::AcknowledgeVotersEarly]),

@@ -159,15 +159,13 @@ pub(super) struct Fetched {
 
 impl Fetched {
     pub(super) fn next(&self, offset: i64) -> i64 {
-        let last = self.decoded.reads.last().map(|read| read.offset + 1);
-        // Skip a corrupt batch; another leader may have an intact copy.
-        self.decoded.corrupt.map(|(_, end)| end).or(last).unwrap_or(offset)
+        self.decoded.reads.last().map_or(offset, |read| read.offset + 1)
     }
 
     fn record(&self, history: &History, partition: &Partition, offset: i64) {
         history.read(partition, offset, &self.decoded.reads);
-        if let Some((base, end)) = self.decoded.corrupt {
-            history.corrupt_batch(partition, base, end);
+        if let Some(base) = self.decoded.corrupt {
+            history.corrupt_batch(partition, base);
         }
     }
 }
@@ -234,8 +232,8 @@ fn reads(data: &PartitionData, offset: i64) -> Result<Decoded, BatchError> {
 pub(super) struct Decoded {
     /// Records before the first corrupt batch.
     pub(super) reads: Vec<Read>,
-    /// Base and end offset of the first corrupt batch.
-    corrupt: Option<(i64, i64)>,
+    /// The base offset of the first corrupt batch.
+    corrupt: Option<i64>,
 }
 
 /// The records of batches, at and above an offset.
@@ -244,7 +242,7 @@ fn decode(bytes: Bytes, offset: i64) -> Result<Decoded, BatchError> {
     for batch in Batches::new(bytes) {
         let batch = batch?;
         if batch.verify().is_err() {
-            decoded.corrupt = Some((batch.header.base_offset, batch.header.next_offset()));
+            decoded.corrupt = Some(batch.header.base_offset);
             break;
         }
         if batch.header.is_control() {

@@ -9,8 +9,6 @@ pub(super) struct PartitionHistory {
     values: BTreeMap<Value, Sent>,
     /// Every record that was ever read, by offset: they are below the high watermark.
     seen: BTreeMap<i64, Option<Value>>,
-    /// Base and end offsets of batches with invalid checksums.
-    corrupt_batches: BTreeMap<i64, i64>,
     /// Deletion was requested below this offset, so those records may be gone.
     start: i64,
     /// Remote records were deleted below this offset, while replicas may have kept earlier ones.
@@ -138,20 +136,6 @@ impl PartitionHistory {
         self.start
     }
 
-    pub(super) fn corrupt_batch(&mut self, base: i64, end: i64) {
-        self.corrupt_batches.insert(base, end);
-    }
-
-    pub(super) fn corrupt_batches(&self) -> impl Iterator<Item = i64> + '_ {
-        self.corrupt_batches.keys().copied()
-    }
-
-    /// Whether a client found the batch at `offset` corrupt.
-    fn is_corrupt(&self, offset: i64) -> bool {
-        let before = self.corrupt_batches.range(..=offset).next_back();
-        before.is_some_and(|(_, end)| offset < *end)
-    }
-
     /// Values of one idempotent producer are in the order in which it sent them.
     fn check_order(&self, reads: &[Read]) -> Findings {
         let mut findings = Findings::new();
@@ -201,8 +185,8 @@ impl PartitionHistory {
             let found = offsets.get(value).map_or(0, Vec::len);
             // The offset of a duplicate is not always reported.
             let exempt = match sent.offset {
-                Some(offset) => offset < self.start || self.is_corrupt(offset),
-                None => self.start > self.origin || !self.corrupt_batches.is_empty(),
+                Some(offset) => offset < self.start,
+                None => self.start > self.origin,
             };
             let must_survive =
                 sent.outcome == SendOutcome::Acked && guarantees.is_durable_for(sent.guarantee);
@@ -222,8 +206,7 @@ impl PartitionHistory {
             findings.push((ViolationKind::Unavailable, "nothing was ever acknowledged".to_owned()));
         }
         let end = reads.last().map_or(self.start, |read| read.offset + 1);
-        let mut beyond = self.seen.range(end..).filter(|(offset, _)| !self.is_corrupt(**offset));
-        if let Some((offset, value)) = beyond.next()
+        if let Some((offset, value)) = self.seen.range(end..).next()
             && guarantees.durable
         {
             let text = format!("{value:?} at {offset} was read, the log ends at {end}");

@@ -1,5 +1,7 @@
 //! Fixed histories: a valid and an invalid one for each check.
 
+use std::collections::BTreeSet;
+
 use barnabas_wire::ErrorCode;
 
 use super::*;
@@ -310,27 +312,10 @@ fn tracks_owners_per_group_and_partition() {
 }
 
 #[test]
-fn corrupt_batches_need_not_be_read() {
-    let corrupt_batch = |base, end| {
-        let fixture = Fixture::durable().acked(ALL, &[(0, 0), (1, 1), (2, 2)]);
-        fixture.history.corrupt_batch(&fixture.partition, base, end);
-        fixture
-    };
-    corrupt_batch(1, 3).final_read(&reads(0, &[0])).assert_valid();
-    corrupt_batch(1, 2).final_read(&reads(0, &[0])).assert_violation(ViolationKind::AckedLost);
-}
-
-#[test]
-fn corruption_requires_injected_bit_flip() {
-    let corrupt_batch = |flipped: &[i64]| {
-        let fixture = Fixture::durable();
-        fixture.history.corrupt_batch(&fixture.partition, 7, 9);
-        let flipped = flipped.iter().map(|base| (fixture.partition.clone(), *base)).collect();
-        fixture.history.check_corruption(&flipped);
-        fixture
-    };
-    corrupt_batch(&[3, 7]).assert_valid();
-    corrupt_batch(&[8]).assert_violation(ViolationKind::Damaged);
+fn no_consumer_may_get_a_corrupt_batch() {
+    let fixture = Fixture::durable();
+    fixture.history.corrupt_batch(&fixture.partition, 7);
+    fixture.assert_violation(ViolationKind::Damaged);
 }
 
 #[test]

@@ -34,7 +34,7 @@ pub enum ViolationKind {
     WrongOffset,
     /// A value from a batch that definitely failed was read.
     FailedRead,
-    /// A batch is corrupt without an injected bit flip, or no intact replica remains.
+    /// A consumer got a corrupt batch, or a replica was not repaired.
     Damaged,
     /// A value that was never sent was read.
     Foreign,

@@ -83,6 +83,9 @@ impl FaultAction {
             // The metadata log of these seeds is short: each lag ends with a snapshot transfer.
             actions.extend([Self::BriefMetadataLag].repeat(actions.len().max(1)));
         }
+        if faults.rot {
+            actions.extend([Self::Rot].repeat(share));
+        }
         if faults.data_loss {
             // These seeds disable several other faults, so make sure that most of them lose data.
             let share = actions.len().div_ceil(4).max(1);

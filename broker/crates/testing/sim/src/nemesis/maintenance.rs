@@ -5,12 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_metadata_log::METADATA_DIR;
-use barnabas_partitions::PartitionKey;
 use barnabas_storage::disk::Disk;
-use barnabas_wire::Uuid;
 
 use super::file_fault::FileFault;
-use crate::history::{History, Partition, ViolationKind};
+use crate::history::{History, ViolationKind};
 use crate::host::{Exit, ExitCause, Host};
 use crate::random::Random;
 
@@ -29,8 +27,6 @@ pub(super) enum MaintenanceTask {
     FileFault(FileFault),
     /// The documented recovery from a corrupt metadata log.
     DiscardMetadata,
-    /// The documented recovery from partition logs that do not open.
-    RemoveCorruptLogs,
 }
 
 pub(super) struct Maintenance {
@@ -40,19 +36,11 @@ pub(super) struct Maintenance {
     pending: BTreeMap<i32, Vec<MaintenanceTask>>,
     /// Nodes with corrupt metadata files, which may fail to start.
     corrupt_metadata: BTreeSet<i32>,
-    /// The logs that [`MaintenanceTask::RemoveCorruptLogs`] removes, by node id.
-    corrupt_logs: BTreeMap<i32, BTreeSet<Partition>>,
 }
 
 impl Maintenance {
     pub(super) fn new(random: Random, history: Arc<History>) -> Self {
-        Self {
-            random,
-            history,
-            pending: BTreeMap::new(),
-            corrupt_metadata: BTreeSet::new(),
-            corrupt_logs: BTreeMap::new(),
-        }
+        Self { random, history, pending: BTreeMap::new(), corrupt_metadata: BTreeSet::new() }
     }
 
     /// Schedules work for the next time that the host is down.
@@ -98,29 +86,6 @@ impl Maintenance {
         }
     }
 
-    /// Stops a broker that keeps a log with a flipped bit offline while another replica leads, so
-    /// that the partition directory can be removed.
-    pub(super) fn replace_corrupt_logs(&mut self, host: &mut Host) {
-        let Some(node) = host.node().filter(|_| !host.is_stopping()) else { return };
-        let image = node.cluster.image.load();
-        let is_offline = |partition: &&Partition| {
-            let Some(topic) = image.topics.by_name(&partition.topic) else { return false };
-            let key = PartitionKey { topic: topic.id, partition: partition.number };
-            let is_replaceable = topic
-                .partition(partition.number)
-                .is_some_and(|it| it.has_leader() && it.directory(host.id) == Some(Uuid::LOST_DIR));
-            is_replaceable && node.replicas.partitions.get(&key).is_none()
-        };
-        let flipped = host.flipped.iter().map(|(partition, _)| partition);
-        let offline: BTreeSet<Partition> = flipped.filter(is_offline).cloned().collect();
-        let removed = self.corrupt_logs.entry(host.id).or_default();
-        if !offline.is_subset(removed) {
-            *removed = offline;
-            self.schedule(host, MaintenanceTask::RemoveCorruptLogs);
-            host.terminate();
-        }
-    }
-
     fn perform(&mut self, host: &mut Host, task: MaintenanceTask) {
         host.event(&format!("is serviced: {task:?}"));
         let metadata_dir = host.layout().metadata_dir;
@@ -147,15 +112,6 @@ impl Maintenance {
                 let _ = host.edit_files(|disk| disk.remove_dir(&log));
                 host.metadata_losses += 1;
                 self.corrupt_metadata.remove(&host.id);
-            }
-            MaintenanceTask::RemoveCorruptLogs => {
-                for partition in self.corrupt_logs.get(&host.id).into_iter().flatten() {
-                    for dir in &host.layout().log_dirs {
-                        let log = Path::new(dir).join(partition.to_string());
-                        // Only one of the log directories has it.
-                        let _ = host.edit_files(|disk| disk.remove_dir(&log));
-                    }
-                }
             }
         }
     }

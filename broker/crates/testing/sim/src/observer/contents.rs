@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_records::{Batches, RecordBatch};
 use barnabas_storage::{Disk, ReadRequest};
@@ -13,7 +12,7 @@ use super::Finding;
 use super::compacted::{differing, newest};
 use super::tiers::replicas;
 use crate::cluster::Cluster;
-use crate::history::{FlippedBatch, Partition, Value, ViolationKind};
+use crate::history::{Value, ViolationKind};
 
 /// Base offset, leader epoch and checksum of a batch.
 pub(super) type Batch = (i64, i32, u32);
@@ -76,64 +75,15 @@ pub(crate) fn view_of_batches(batches: &[RecordBatch]) -> BTreeMap<String, Value
     live.collect()
 }
 
-/// A batch, and whether its checksum is right.
-type Checked = (Batch, bool);
-
-/// For each batch, the brokers that have it and whether their copy is intact.
-pub(super) type Holders = BTreeMap<(Partition, Batch), BTreeMap<i32, bool>>;
-
-/// Checks that each corrupt batch had a bit flip injected on that broker and has an intact copy.
-pub(super) fn find_corruption(cluster: &Cluster, image: &Image) -> Vec<Finding> {
-    let mut holders = Holders::new();
-    let mut committed = BTreeSet::new();
-    let mut starts: BTreeMap<Partition, i64> = BTreeMap::new();
-    for host in &cluster.hosts {
-        for replica in host.node().map_or_default(|node| node.replicas.partitions.all()) {
-            let Some(topic) = image.topics.by_id(replica.key.topic) else { continue };
-            let partition = Partition::new(&topic.name, replica.key.partition);
-            let high_watermark = replica.high_watermark();
-            let start = starts.entry(partition.clone()).or_default();
-            *start = replica.log.start_offset().max(*start);
-            for (batch, intact) in batches(&replica, replica.log.end_offset()) {
-                let location = (partition.clone(), batch);
-                // A follower's high watermark may lag, so any replica's suffices.
-                if batch.0 < high_watermark {
-                    committed.insert(location.clone());
-                }
-                holders.entry(location).or_default().insert(host.id, intact);
-            }
-        }
-    }
-    // Skip batches that some replica has deleted.
-    holders
-        .retain(|location, _| committed.contains(location) && location.1.0 >= starts[&location.0]);
-    let flipped = cluster.hosts.iter().map(|host| (host.id, host.flipped.clone())).collect();
-    check_corruption(holders, &flipped)
-}
-
-/// Reports unexplained or unrecoverable corruption. `flipped` lists bit flips by broker.
-pub(super) fn check_corruption(
-    holders: Holders,
-    flipped: &BTreeMap<i32, BTreeSet<FlippedBatch>>,
-) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for ((partition, batch), holders) in holders {
-        let location: FlippedBatch = (partition, batch.0);
-        for (id, _) in holders.iter().filter(|(_, intact)| !**intact) {
-            if !flipped.get(id).is_some_and(|flipped| flipped.contains(&location)) {
-                let text = format!(
-                    "{} at {} of {id} is corrupt without a bit flip",
-                    location.0, location.1
-                );
-                findings.push((ViolationKind::Damaged, text));
-            }
-        }
-        if !holders.values().any(|intact| *intact) {
-            let text = format!("no intact copy of {} at {}: {holders:?}", location.0, location.1);
-            findings.push((ViolationKind::Damaged, text));
-        }
-    }
-    findings
+/// Finds a batch with an invalid checksum.
+pub(super) fn find_corrupt_batch(cluster: &Cluster) -> Option<Finding> {
+    replicas(cluster).find_map(|(id, partition, replica)| {
+        let batches = read(&replica, replica.log.end_offset());
+        let offset = batches.iter().find(|batch| batch.verify().is_err())?.header.base_offset;
+        let is_deleted = offset < replica.log.start_offset();
+        let text = format!("{partition} of {id} has a corrupt batch at {offset}");
+        (!is_deleted).then_some((ViolationKind::Damaged, text))
+    })
 }
 
 /// Finds two brokers with different contents.
@@ -148,17 +98,9 @@ pub(super) fn different(
 
 /// The batches that begin in a range of offsets.
 fn content(replica: &Replica, range: Range<i64>) -> Vec<Batch> {
-    let all = batches(replica, range.end).into_iter().map(|(batch, _)| batch);
-    all.filter(|batch| range.contains(&batch.0)).collect()
-}
-
-fn batches(replica: &Replica, upper: i64) -> Vec<Checked> {
-    let check = |batch: RecordBatch| {
-        let header = batch.header;
-        let content = (header.base_offset, header.partition_leader_epoch, header.crc);
-        (content, batch.verify().is_ok())
-    };
-    read(replica, upper).into_iter().map(check).collect()
+    let headers = read(replica, range.end).into_iter().map(|batch| batch.header);
+    let inside = headers.filter(|header| range.contains(&header.base_offset));
+    inside.map(|it| (it.base_offset, it.partition_leader_epoch, it.crc)).collect()
 }
 
 /// Reads the local batches below `upper`, stopping at the first read failure.

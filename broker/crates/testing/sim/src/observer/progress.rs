@@ -1,7 +1,9 @@
 //! Liveness after faults have ended: every partition has a leader and a full ISR, reassignments
-//! complete, transactions end, and every unfenced broker follows the metadata log.
+//! complete, transactions end, damage is repaired, and every unfenced broker follows the metadata
+//! log.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::PartitionImage;
@@ -10,14 +12,12 @@ use barnabas_partitions::PartitionKey;
 use super::Finding;
 use crate::history::{Partition, ViolationKind};
 
-/// Brokers and partitions that need not recover, because a fault persists.
+/// Brokers that need not recover, because a fault persists.
 #[derive(Clone, Debug, Default)]
 pub struct Exemptions {
     /// Brokers that may be down, fenced or out of sync. They may not be unfenced with frozen
     /// metadata, and partitions that have enough other replicas must work without them.
     pub brokers: BTreeSet<i32>,
-    /// Partitions with a corrupt batch, which followers cannot fetch.
-    pub partitions: BTreeSet<Partition>,
 }
 
 /// The state that the cluster has to reach.
@@ -37,6 +37,8 @@ pub(super) struct NodeState {
     pub(super) metadata_end: i64,
     /// The last stable offset and the log end offset of each partition that the node leads.
     pub(super) led: BTreeMap<PartitionKey, (i64, i64)>,
+    /// A file or directory with damage.
+    pub(super) damaged: Option<PathBuf>,
 }
 
 /// The first unmet recovery condition, if any. `image` is the newest of any node.
@@ -60,9 +62,6 @@ pub(super) fn unmet_condition(
     for topic in image.topics.iter() {
         for (number, state) in &topic.partitions {
             let partition = Partition::new(&topic.name, *number);
-            if goal.exempt.partitions.contains(&partition) {
-                continue;
-            }
             if let Some(problem) = replication_problem(state, &goal.exempt.brokers) {
                 return stalled(format!("{partition} {problem}: {state:?}"));
             }
@@ -74,6 +73,11 @@ pub(super) fn unmet_condition(
                 unstable.get_or_insert((partition, offsets));
             }
         }
+    }
+    // The only intact copy may be on an exempt broker.
+    let damaged = nodes.iter().find_map(|(id, node)| Some((id, node.damaged.as_ref()?)));
+    if let Some((id, path)) = damaged.filter(|_| goal.exempt.brokers.is_empty()) {
+        return Some((ViolationKind::Damaged, format!("{} of {id} stays damaged", path.display())));
     }
     // One partition without enough replicas can hold up a transaction in any other.
     let (partition, offsets) = unstable.filter(|_| are_all_writable)?;

@@ -35,7 +35,7 @@ impl SyncChecker {
 
 /// A broker replicates a lost tail again, so clients notice it only if no other replica is left.
 pub(super) fn find_lost_tail(host: &Host) -> Option<Finding> {
-    let node = host.node().filter(|_| !host.has_damaged_files && host.flipped.is_empty())?;
+    let node = host.node().filter(|_| !host.has_damaged_files)?;
     let key = node.replicas.partitions.lost_tails().pop()?;
     Some((ViolationKind::LostTail, format!("{} lost synced records of {key}", host.id)))
 }

@@ -347,9 +347,7 @@ mod image_checks {
 }
 
 mod content_checks {
-    use super::contents::{Holders, check_corruption, different};
-    use super::*;
-    use crate::history::Partition;
+    use super::contents::different;
 
     #[test]
     fn detects_diverged_batches() {
@@ -361,27 +359,6 @@ mod content_checks {
             let one_differs = [(1, batches.clone()), (2, batches.clone()), (3, third)];
             assert_eq!(different(one_differs), Some((1, 3)));
         }
-    }
-
-    /// Checks one batch, given each broker's copy and the brokers with an injected bit flip.
-    fn checked(holders: &[(i32, bool)], flipped: &[i32]) -> Vec<Finding> {
-        let partition = Partition::new("topic", 0);
-        let location = (partition.clone(), 3);
-        let flipped = flipped.iter().map(|id| (*id, [location.clone()].into())).collect();
-        let batch = (partition, (3, 1, 77));
-        check_corruption(Holders::from([(batch, holders.iter().copied().collect())]), &flipped)
-    }
-
-    #[test]
-    fn corruption_requires_bit_flip_and_intact_copy() {
-        assert_eq!(checked(&[(1, true), (2, true)], &[2]), []);
-        assert_eq!(checked(&[(1, true), (2, false)], &[2]), []);
-        let spread = checked(&[(1, false), (2, false), (3, true)], &[2]);
-        assert!(matches!(&spread[..], [(ViolationKind::Damaged, text)] if text.contains("of 1")));
-        let gone = checked(&[(2, false)], &[2]);
-        assert!(
-            matches!(&gone[..], [(ViolationKind::Damaged, text)] if text.contains("no intact copy"))
-        );
     }
 }
 

@@ -65,13 +65,7 @@ impl Run<'_> {
                 };
                 clients.workers.spawn(producer.run());
             }
-            let consumer = Consumer {
-                router: self.router(cluster),
-                history: Arc::clone(self.history),
-                partition: partition.clone(),
-                stop: stop.clone(),
-            };
-            clients.workers.spawn(consumer.run());
+            self.consumers(cluster, partition, &mut clients, stop);
         }
         for group in 0..self.scenario.groups {
             let committer = Committer {
@@ -197,6 +191,26 @@ impl Run<'_> {
                 let (router, history) = (self.router(cluster), Arc::clone(self.history));
                 clients.workers.spawn(Registrar { router, history }.run(number, stop.clone()));
             }
+        }
+    }
+
+    fn consumers(
+        &self,
+        cluster: &Cluster,
+        partition: &Partition,
+        clients: &mut Clients,
+        stop: &watch::Receiver<bool>,
+    ) {
+        let consumer = || Consumer {
+            router: self.router(cluster),
+            history: Arc::clone(self.history),
+            partition: partition.clone(),
+            stop: stop.clone(),
+        };
+        clients.workers.spawn(consumer().run());
+        if self.scenario.faults.rot {
+            // Damage happens behind the first consumer.
+            clients.workers.spawn(consumer().replay());
         }
     }
 

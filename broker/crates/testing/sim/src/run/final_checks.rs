@@ -14,7 +14,6 @@ use crate::client::{
     probe_transactional_id, read_all, write_value,
 };
 use crate::history::Partition;
-use crate::observer::Exemptions;
 use crate::scenario::{LINK_TRANSACTION_MS, SCHEMAS_TOPIC};
 use crate::{hanging, sharing, transfers};
 
@@ -66,7 +65,7 @@ impl Run<'_> {
 
     /// Checks that the recovered cluster accepts a write to every partition and a new producer for
     /// every transactional id, that it has all schemas, and that it removes members that leave.
-    pub(super) async fn probe(&self, mut router: Router, image: &Image, exempt: &Exemptions) {
+    pub(super) async fn probe(&self, mut router: Router, image: &Image) {
         if self.scenario.workload.hanging_transaction {
             // Must precede the probe writes, which are not in the history.
             hanging::check(self.history, &mut router, RECOVERY_TIMEOUT).await;
@@ -77,7 +76,7 @@ impl Run<'_> {
         let is_writable = |name: &str| !is_internal(name) && !excluded.contains(&name);
         for topic in image.topics.iter().filter(|topic| is_writable(&topic.name)) {
             let partitions = topic.partitions.keys().map(|it| Partition::new(&topic.name, *it));
-            for partition in partitions.filter(|it| !exempt.partitions.contains(it)) {
+            for partition in partitions {
                 if let Err(code) = write_value(&mut router, &partition, b"probe", deadline).await {
                     self.history.unavailable(&format!("a write to {partition} ({code:?})"));
                 }

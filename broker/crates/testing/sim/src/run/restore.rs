@@ -104,7 +104,7 @@ impl Run<'_> {
             if timeout(RECOVERY_TIMEOUT, expected.read(reader)).await.is_err() {
                 self.history.unavailable("reading without the source");
             }
-            self.probe(prober, &image, exempt).await;
+            self.probe(prober, &image).await;
         });
         self.watch_during(cluster, nemesis, observer, clients).await;
         self.await_quiet_bucket(cluster, nemesis, observer).await;

@@ -1,3 +1,4 @@
+use barnabas_wire::api::broker_heartbeat::DamagedPartition;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::tests::{Cluster, heartbeat};
@@ -8,8 +9,10 @@ enum Space {
     /// Nearly full, or an older broker that reports nothing.
     Unreported,
     Ample,
+    /// Has space, and a damaged replica.
+    Damaged,
 }
-use Space::{Ample, Full, Unreported};
+use Space::{Ample, Damaged, Full, Unreported};
 
 fn cluster() -> Cluster {
     let mut cluster = Cluster::new(3);
@@ -26,6 +29,11 @@ fn report(cluster: &mut Cluster, spaces: [Space; 3]) -> i32 {
             Full => request.full_log_dirs = dirs,
             Unreported => {}
             Ample => request.spacious_log_dirs = dirs,
+            Damaged => {
+                let topic_id = cluster.controller.state().topics.by_name("t").unwrap().id;
+                request.damaged_partitions = vec![DamagedPartition { topic_id, partition: 0 }];
+                request.spacious_log_dirs = dirs;
+            }
         }
         cluster.now += 100;
         cluster.heartbeat(request);
@@ -86,4 +94,29 @@ fn elects_full_replica_as_last_resort() {
     assert_eq!(settle(&mut cluster, [Full, Ample, Full]), 1);
     cluster.expire_session(1);
     assert_eq!(cluster.partition("t").leader, 0);
+}
+
+#[test]
+fn damaged_leader_yields_only_to_intact_replica_with_space() {
+    let mut cluster = cluster();
+    assert_eq!(report(&mut cluster, [Ample, Damaged, Full]), 0);
+    assert_eq!(settle(&mut cluster, [Damaged, Damaged, Full]), 0);
+    assert_eq!(settle(&mut cluster, [Damaged, Damaged, Unreported]), 2);
+    assert_eq!(cluster.partition("t").isr, [0, 1, 2]);
+    assert_eq!(cluster.elect_preferred(), 2);
+    assert_eq!(settle(&mut cluster, [Damaged, Damaged, Full]), 2);
+    report(&mut cluster, [Ample; 3]);
+    assert_eq!(cluster.elect_preferred(), 0);
+}
+
+#[test]
+fn damaged_leader_without_followers_yields_only_to_eligible_replica() {
+    for (min_isr, leader) in [("1", 0), ("2", 2)] {
+        let mut cluster = cluster();
+        cluster.configure(2, "t", "min.insync.replicas", Some(min_isr));
+        assert_eq!(cluster.alter_isr("t", &[0, 2]), ErrorCode::NONE);
+        assert_eq!(cluster.alter_isr("t", &[0]), ErrorCode::NONE);
+        assert_eq!(settle(&mut cluster, [Damaged, Ample, Ample]), leader);
+        assert_eq!(cluster.partition("t").isr, [leader]);
+    }
 }

@@ -13,6 +13,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .cluster_wide()
     .internal(),
+    def(
+        "barnabas.log.scrub.interval.ms",
+        ConfigType::Long,
+        "604800000",
+        "Interval at which every replica is read to find damage, in ms. Not a config of Apache \
+         Kafka.",
+    )
+    .at_least(1_000)
+    .internal(),
     def("compression.gzip.level", ConfigType::Int, "-1", "Level for `compression.type=gzip`.")
         .check(Validator::RangeOrDefault { min: 1, max: 9 })
         .cluster_wide(),

@@ -13,11 +13,11 @@ use crate::cleaner::{
     BatchFilter, Cleanable, OffsetMap, ProducerBatches, SegmentExtent, Transactions, control_type,
     group,
 };
-use crate::disk::PartitionDir;
+use crate::disk::{PartitionDir, ReadMode};
 use crate::log::replace::{StagedSegment, remove_staged_files};
 use crate::log::view::View;
 use crate::log::{Log, LogConfig, LogError};
-use crate::segment::{PendingBatch, Segment, StoredBatches, WalkError};
+use crate::segment::{Boundary, PendingBatch, Segment, WalkError};
 
 /// A snapshot of the log at the start of a cleaning, and the cleaning's options.
 pub(super) struct Cleaning<'a> {
@@ -54,7 +54,7 @@ impl Cleaning<'_> {
         let mut batch_filter = BatchFilter {
             offset_map: Arc::new(newest),
             map_end_offset: covered,
-            transactions: Transactions::new(self.view.aborted(start, upto)?),
+            transactions: self.transactions(start, upto)?,
             producer_batches: Arc::new(ProducerBatches::new(
                 self.log.producers.lock().unpoisoned().entries(),
             )),
@@ -87,7 +87,7 @@ impl Cleaning<'_> {
     fn newest_offsets(&self, from: i64, upto: i64) -> Result<(OffsetMap, i64), CleanError> {
         let keys = (upto - from).unsigned_abs();
         let mut newest = OffsetMap::new(keys, self.options.key_bytes, self.options.load_factor);
-        let mut transactions = Transactions::new(self.view.aborted(from, upto)?);
+        let mut transactions = self.transactions(from, upto)?;
         let dirty = &self.view.segments[self.view.floor(from)..self.view.floor(upto)];
         for segment in dirty {
             let flow = self.read(segment, segment.scan_from(from), |batch, _| {
@@ -119,6 +119,11 @@ impl Cleaning<'_> {
         Ok((newest, upto))
     }
 
+    fn transactions(&self, from: i64, upto: i64) -> Result<Transactions, CleanError> {
+        let aborted = self.log.aborted_in(&self.view, ReadMode::Exact, from, upto);
+        Ok(Transactions::new(aborted.map_err(|error| self.walk_error(error))?))
+    }
+
     /// Replaces adjacent segments with one cleaned segment. Returns its size, or `None` if nothing
     /// changed.
     fn rewrite(
@@ -142,7 +147,7 @@ impl Cleaning<'_> {
             }
             staged.finish()?;
             self.check_interrupt()?;
-            self.log.replace(old, &staged, self.truncations, self.options.now_ms)
+            self.log.replace(old, &staged, self.truncations, false, self.options.now_ms)
         });
         if !matches!(written, Ok(true)) && !self.log.has_failed() {
             staged.discard()?;
@@ -153,7 +158,7 @@ impl Cleaning<'_> {
     /// Whether cleaning would change a segment. If not, advances the filter past it.
     fn would_change(
         &self,
-        segment: &Segment,
+        segment: &Arc<Segment>,
         batch_filter: &mut BatchFilter,
     ) -> Result<bool, CleanError> {
         let mut ahead = batch_filter.clone();
@@ -217,20 +222,22 @@ impl Cleaning<'_> {
     /// Visits a segment's batches from `position`. The callback's flag is true for the last batch.
     fn read<T>(
         &self,
-        segment: &Segment,
+        segment: &Arc<Segment>,
         position: u64,
         mut visit: impl FnMut(RecordBatch, bool) -> Result<ControlFlow<T>, FilterError>,
     ) -> Result<ControlFlow<T>, CleanError> {
         let size = segment.size();
-        let buffer_bytes = self.options.buffer_bytes;
-        let mut batches = StoredBatches::new(segment.file()?, position, size, buffer_bytes);
+        let file = self.log.file_of(segment).map_err(|error| self.walk_error(error))?;
+        let start = Boundary { position, ..segment.start() };
+        let reading = (self.options.buffer_bytes, ReadMode::Sequential);
+        let mut batches = self.log.verified_batches(segment, file, start, reading);
         loop {
-            let position = batches.position();
+            let position = batches.stored.boundary().position;
             let next = batches.next().map_err(|error| self.walk_error(error))?;
             let Some(batch) = next else { return Ok(ControlFlow::Continue(())) };
             self.bytes.set(self.bytes.get() + batch.header.size() as u64);
             self.check_interrupt()?;
-            match visit(batch, batches.position() == size) {
+            match visit(batch, batches.stored.boundary().position == size) {
                 Ok(ControlFlow::Continue(())) => {}
                 Ok(flow) => return Ok(flow),
                 Err(FilterError::Clean(error)) => return Err(error),

@@ -5,11 +5,11 @@ use std::path::Path;
 use super::workload::end_marker;
 use super::*;
 use crate::Marker;
-use crate::disk::{CrashKind, Fault, FaultKind, OpenMode};
+use crate::disk::{CrashKind, Fault, FaultKind};
 
 const DIR: &str = "/data/topic-0";
 
-fn listed() -> OpenOptions {
+pub(super) fn listed() -> OpenOptions {
     let mut options = options(DIR);
     options.marker = Some(Marker::from_random(7));
     options.config.segment_bytes = 400;
@@ -18,7 +18,7 @@ fn listed() -> OpenOptions {
 }
 
 /// A closed log with segments at 0, 9, 18 and 27.
-fn filled() -> SimDisk {
+pub(super) fn filled() -> SimDisk {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, listed());
     for time in 0..10 {
@@ -28,52 +28,47 @@ fn filled() -> SimDisk {
     disk
 }
 
-fn path(base: i64, suffix: &str) -> PathBuf {
+pub(super) fn path(base: i64, suffix: &str) -> PathBuf {
     Path::new(DIR).join(format!("{base:020}.{suffix}"))
 }
 
-fn remove_segment(disk: &SimDisk, base: i64) {
+pub(super) fn remove_segment(disk: &SimDisk, base: i64) {
     for suffix in ["log", "index", "timeindex"] {
         disk.remove_file(&path(base, suffix)).unwrap();
     }
 }
 
-fn scan(disk: &SimDisk) -> ScannedDir {
+pub(super) fn scan(disk: &SimDisk) -> ScannedDir {
     ScannedDir::list(disk, Path::new(DIR), None).unwrap()
 }
 
+/// The first listed segment that is missing or too short, whether or not it can be repaired.
 pub(super) fn missing(disk: &SimDisk) -> Option<i64> {
     let Ok(scanned) = ScannedDir::list(disk, Path::new(DIR), None) else { return None };
     let compacted = LogConfig { compact: true, ..LogConfig::default() };
     let options = OpenOptions { config: compacted, ..listed() };
-    Log::missing_segment(disk, &options, &scanned, false).unwrap()
-}
-
-#[test]
-fn notices_missing_or_short_segment() {
-    assert_eq!(missing(&filled()), None);
-    for base in [0, 9, 18] {
-        let disk = filled();
-        remove_segment(&disk, base);
-        assert_eq!(missing(&disk), Some(base));
-        let disk = filled();
-        disk.open(&path(base, "log"), OpenMode::Write).unwrap().truncate(100).unwrap();
-        assert_eq!(missing(&disk), Some(base));
-    }
+    let size = |base| disk.metadata(&path(base, "log")).unwrap().map(|found| found.size);
+    let list = scanned.segment_list()?;
+    let mut needed = list.segments.iter().filter(|it| it.end > list.start);
+    let short = needed.find(|it| size(it.base) < Some(it.size)).map(|it| it.base);
+    short.or(Log::missing_segment(disk, &options, &scanned, false).unwrap())
 }
 
 #[test]
 fn notices_last_segment_that_has_only_indexes() {
     let disk = filled();
-    assert_eq!(Log::missing_last_segment(&scan(&disk)), None);
+    assert_eq!(Log::missing_last_segment(&listed(), &scan(&disk)), None);
     disk.remove_file(&path(27, "log")).unwrap();
-    assert_eq!(Log::missing_last_segment(&scan(&disk)), Some(27));
+    assert_eq!(Log::missing_last_segment(&listed(), &scan(&disk)), Some(27));
 }
 
 #[test]
 fn accepted_loss_keeps_log_start_and_is_not_reported_again() {
     let disk = filled();
     remove_segment(&disk, 0);
+    // Without its aborted transactions, the segment cannot be repaired.
+    crate::disk::write_atomically(&disk, &path(0, "txnindex"), &[0; 34], true).unwrap();
+    assert_eq!(Log::missing_segment(&disk, &listed(), &scan(&disk), false).unwrap(), Some(0));
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
     Log::keep_start(&shared, &listed(), &mut scan(&disk), 0).unwrap();
     for _ in 0..2 {
@@ -155,7 +150,8 @@ fn full_volume_stops_neither_retention_nor_truncation() {
 
 #[test]
 fn rebuilds_lost_or_damaged_transaction_index() {
-    for is_lost in [true, false] {
+    for case in 0..6 {
+        let (is_lost, is_active, is_running) = (case % 2 == 0, case / 2 == 1, case / 2 == 2);
         let disk = SimDisk::new(0);
         let log = open_sim(&disk, listed());
         let producer = ProducerFields { id: 1, epoch: 0, base_sequence: 0 };
@@ -165,7 +161,9 @@ fn rebuilds_lost_or_damaged_transaction_index() {
         append(&log, builder.build());
         log.append_as_leader(&[end_marker(1, 0, true, 100)], 0, Origin::Coordinator, 100).unwrap();
         let aborted = log.aborted_transactions(0, 2).unwrap();
-        log.roll(1_000).unwrap();
+        if !is_active {
+            log.roll(1_000).unwrap();
+        }
         log.close().unwrap();
         if is_lost {
             disk.remove_file(&path(0, "txnindex")).unwrap();
@@ -173,7 +171,8 @@ fn rebuilds_lost_or_damaged_transaction_index() {
             disk.flip_bit(&path(0, "txnindex"), 9, 1);
         }
         assert_eq!(aborted.len(), 1);
-        assert_eq!(open_sim(&disk, listed()).aborted_transactions(0, 2).unwrap(), aborted);
+        let log = if is_running { log } else { open_sim(&disk, listed()) };
+        assert_eq!(log.aborted_transactions(0, 2).unwrap(), aborted, "case {case}");
     }
 }
 

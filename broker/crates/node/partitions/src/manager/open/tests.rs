@@ -1,7 +1,7 @@
 use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
-use barnabas_metadata::record::{ClearElrRecord, FeatureLevelRecord, MetadataRecord};
+use barnabas_metadata::record::{ClearElrRecord, MetadataRecord};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, write_atomically};
 use barnabas_storage::{Disk, SimDisk};
@@ -144,7 +144,7 @@ async fn stopped_with_segments() -> SimDisk {
 }
 
 #[tokio::test]
-async fn missing_first_segment_is_a_loss_and_never_raises_log_start() {
+async fn missing_first_segment_is_damage_and_never_raises_log_start() {
     let disk = stopped_with_segments().await;
     for suffix in ["log", "index", "timeindex"] {
         disk.remove_file(&Path::new(DIR).join(format!("t-0/{:020}.{suffix}", 0))).unwrap();
@@ -152,12 +152,10 @@ async fn missing_first_segment_is_a_loss_and_never_raises_log_start() {
     let partitions = start(&disk, Vec::new());
     partitions.set_started();
     apply(&partitions, DIR_ID, &[1]).await;
-    assert_eq!(reported(&partitions), Some(Uuid::LOST_DIR));
-    // Older metadata cannot report a loss, so the log opens as it is.
-    let old = FeatureLevelRecord { name: "metadata.version".into(), feature_level: 14 };
-    apply_records(&partitions, DIR_ID, &[1], &[old.into()]).await;
-    let log = &partitions.get(&KEY).unwrap().log;
+    assert_eq!(reported(&partitions), None);
+    let log = &partitions.damaged()[0].log;
     assert_eq!((log.start_offset(), log.end_offset()), (0, 3));
+    assert_eq!(log.damaged_offsets().pop(), Some(0..1));
 }
 
 #[tokio::test]

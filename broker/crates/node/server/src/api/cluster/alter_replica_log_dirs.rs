@@ -1,13 +1,15 @@
 //! AlterReplicaLogDirs: replicas move between the log directories of this broker (KIP-113).
+//! Extensions verify replicas, and skip their lost offsets.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use barnabas_partitions::Replica;
 use barnabas_storage::directory::TopicPartition;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
-    AlterReplicaLogDirsResponse,
+    AlterReplicaLogDirsResponse, SkippedOffsets,
 };
 
 use crate::access::{Operation, Resource};
@@ -42,6 +44,30 @@ pub(crate) async fn handle(
         }
         ctx.security().audit.changed_parts(ctx.audit_context(), &dir.path, started.into_iter());
     }
+    let mut apply = |topic: &str, partition_index, change: &dyn Fn(&Replica) -> ErrorCode| {
+        let error_code =
+            match replicas.partitions.by_name(&cluster.image.load(), topic, partition_index) {
+                _ if !allowed => ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+                None => ErrorCode::REPLICA_NOT_AVAILABLE,
+                Some(replica) if replica.is_offline() => ErrorCode::KAFKA_STORAGE_ERROR,
+                Some(replica) => change(&replica),
+            };
+        let result = AlterReplicaLogDirPartitionResult { partition_index, error_code };
+        results.entry(topic.to_owned()).or_default().push(result);
+        error_code == ErrorCode::NONE
+    };
+    for topic in request.verify {
+        let verify = |replica: &Replica| {
+            replicas.partitions.damage.verify(replica);
+            ErrorCode::NONE
+        };
+        let started = topic.partitions.iter().filter(|it| apply(&topic.name, **it, &verify));
+        let started: Vec<_> = started.map(|it| format!("{}-{it}", topic.name)).collect();
+        ctx.security().audit.changed_parts(ctx.audit_context(), "verify", started.into_iter());
+    }
+    for offsets in request.skip {
+        apply(&offsets.topic, offsets.partition, &|replica| skip(replicas, ctx, replica, &offsets));
+    }
     let results = results
         .into_iter()
         .map(|(topic_name, partitions)| AlterReplicaLogDirTopicResult { topic_name, partitions });
@@ -49,6 +75,22 @@ pub(crate) async fn handle(
         results: results.collect(),
         ..AlterReplicaLogDirsResponse::default()
     }
+}
+
+fn skip(
+    replicas: &ReplicaManager,
+    ctx: &RequestContext,
+    replica: &Replica,
+    skipped: &SkippedOffsets,
+) -> ErrorCode {
+    let (partition, offsets) = (replica.log.partition(), skipped.start_offset..skipped.end_offset);
+    let change =
+        format!("{partition} offsets {} to {}", offsets.start, offsets.end.saturating_sub(1));
+    if !replicas.partitions.damage.skip(replica, offsets) {
+        return ErrorCode::INVALID_REQUEST;
+    }
+    ctx.security().audit.changed_parts(ctx.audit_context(), "skip", std::iter::once(change));
+    ErrorCode::NONE
 }
 
 fn start(

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use barnabas_partitions::{LogDir, MoveStatus, Replica};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_log_dirs::{
-    DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
+    DamagedOffsets, DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
     DescribeLogDirsResponse, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 
@@ -88,14 +88,21 @@ fn current(
     replica: &Replica,
     size: Option<u64>,
 ) -> DescribeLogDirsPartition {
-    let stats = replica.log.stats();
+    let (stats, report) = (replica.log.stats(), replicas.partitions.damage.report(replica));
+    let damage = report.offsets.into_iter().map(|(offsets, is_lost)| DamagedOffsets {
+        start_offset: offsets.start,
+        end_offset: offsets.end,
+        is_lost,
+    });
     DescribeLogDirsPartition {
         partition_index: replica.key.partition,
         partition_size: i64::try_from(size.unwrap_or(stats.size)).unwrap_or(i64::MAX),
         offset_lag: (replica.high_watermark() - stats.end_offset).max(0),
         is_future_key: false,
         uploaded_size: uploaded_size(replicas, replica).unwrap_or(0),
-        ..DescribeLogDirsPartition::default()
+        damage: damage.collect(),
+        repairs: report.repairs,
+        unverified_size: report.unverified_bytes.map_or(-1, u64::cast_signed),
     }
 }
 

@@ -32,10 +32,10 @@ pub(crate) async fn handle(
     if ctx.connection.role == ListenerRole::Controller {
         return metadata::handle(&node.cluster, ctx, request).await.into_reply();
     }
-    if plan::follower(&request).is_none() && ctx.connection.address_limits.admit_client().is_err() {
+    let mut fetch = Fetch::new(node, ctx, &request);
+    if fetch.is_from_client() && ctx.connection.address_limits.admit_client().is_err() {
         return Reply::silent(true);
     }
-    let mut fetch = Fetch::new(node, ctx, &request);
     let served = serve(node, ctx, &mut fetch, request).await;
     served.unwrap_or_else(|error| Reply { throttle: Some(fetch.charge(&[])), ..error_reply(error) })
 }

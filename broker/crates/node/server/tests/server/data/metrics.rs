@@ -59,8 +59,8 @@ fn chart_metric_names() -> BTreeSet<String> {
     let dashboards = fs::read_dir(chart.join("dashboards")).unwrap();
     let mut files: Vec<_> = dashboards.map(|entry| entry.unwrap().path()).collect();
     files.push(chart.join("alerts.yaml"));
-    let name = Regex::new(r"\b(kafka|process|barnabas_backup|barnabas_tiered_storage)_[a-z0-9_]+")
-        .unwrap();
+    let prefixes = "kafka|process|barnabas_(backup|damaged?|lost_offset|tiered_storage)";
+    let name = Regex::new(&format!(r"\b({prefixes})_[a-z0-9_]+")).unwrap();
     let mut names = BTreeSet::new();
     for file in files {
         let text = fs::read_to_string(file).unwrap();

@@ -23,15 +23,28 @@ type InjectLoss = fn(&SimDisk);
 
 /// Each kind of loss, and the log end offset that it leaves.
 const LOSSES: [(&str, InjectLoss, i64); 5] = [
-    ("first segment", |disk| remove_segment(disk, 0), 3),
-    ("middle segment", |disk| remove_segment(disk, 1), 3),
-    ("last segment", |disk| remove_segment(disk, 2), 2),
+    ("first segment", |disk| remove_without_evidence(disk, 0), 3),
+    ("middle segment", |disk| remove_without_evidence(disk, 1), 3),
+    ("last segment", |disk| remove_without_evidence(disk, 2), 2),
     ("partition directory", |disk| disk.remove_dir(Path::new("/a/t-0")).unwrap(), 0),
     ("log directory", |disk| disk.remove_dir(Path::new("/a")).unwrap(), 0),
 ];
 
 fn remove_segment(disk: &SimDisk, base: i64) {
     disk.remove_file(Path::new(&format!("/a/t-0/{base:020}.log"))).unwrap();
+}
+
+/// Also removes the segment list, without which the segment cannot be repaired.
+fn remove_without_evidence(disk: &SimDisk, base: i64) {
+    remove_segment(disk, base);
+    remove_list(disk);
+}
+
+fn remove_list(disk: &SimDisk) {
+    let dir = Path::new("/a/t-0");
+    for file in disk.list(dir).unwrap().iter().filter(|it| it.name.ends_with(".snapshot.deleted")) {
+        disk.remove_file(&dir.join(&file.name)).unwrap();
+    }
 }
 
 fn partition(image: &Image) -> Arc<PartitionImage> {
@@ -94,6 +107,18 @@ impl DiskBroker {
         assert_eq!(self.node.cluster.controller.call(request).await.unwrap().is_fenced, want_fence);
     }
 
+    /// Elects the other broker, and waits until this one has opened its log.
+    async fn follow_other(&self) {
+        self.set_other_fenced(false).await;
+        let unclean = ElectLeadersRequest {
+            election_type: 1,
+            topic_partitions: None,
+            ..ElectLeadersRequest::default()
+        };
+        self.node.cluster.controller.call(unclean).await.unwrap();
+        self.until(|image| partition(image).directory(1) == Some(id(0))).await;
+    }
+
     fn assert_lost(&self, why: &str) {
         let partition = partition(&self.node.cluster.image.load());
         assert_eq!(partition.directory(1), Some(Uuid::LOST_DIR), "{why}");
@@ -113,14 +138,7 @@ async fn replica_with_data_loss_rejoins_as_follower() {
         let broker = start(&broker.stop().await).await;
         broker.assert_lost(why);
 
-        broker.set_other_fenced(false).await;
-        let unclean = ElectLeadersRequest {
-            election_type: 1,
-            topic_partitions: None,
-            ..ElectLeadersRequest::default()
-        };
-        broker.node.cluster.controller.call(unclean).await.unwrap();
-        broker.until(|image| partition(image).directory(1) == Some(id(0))).await;
+        broker.follow_other().await;
         assert_eq!(partition(&broker.node.cluster.image.load()).leader, OTHER, "{why}");
         let expected_end = if end == 3 { 0 } else { end };
         assert_eq!(
@@ -147,6 +165,21 @@ async fn sole_replica_recovers_with_remaining_records() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sole_replica_keeps_the_offsets_of_a_missing_segment() {
+    for base in 0..3 {
+        let disk = stopped(&[1]).await;
+        remove_segment(&disk, base);
+        let broker = start(&disk).await;
+        broker.until(|image| partition(image).leader == 1).await;
+        let replica = broker.in_dir("/a");
+        assert_eq!(replica.log.damaged_offsets().pop(), Some(base..base + 1));
+        assert_eq!(broker.produce(&replica).unwrap().info.first_offset, 3);
+        drop(replica);
+        broker.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn elects_last_leader_after_files_are_restored() {
     let disk = stopped(&[1, OTHER]).await;
     let (log, backup) = (Path::new("/a/t-0"), Path::new("/a/backup"));
@@ -162,13 +195,17 @@ async fn elects_last_leader_after_files_are_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replica_with_corrupt_log_is_not_elected() {
+async fn log_that_does_not_open_is_replicated_again() {
     let disk = stopped(&[1, OTHER]).await;
     let segment = disk.open(Path::new("/a/t-0/00000000000000000002.log"), OpenMode::Write);
     // The length of the batch.
     segment.unwrap().write_at(&[IoSlice::new(&[0xff; 4])], 8).unwrap();
+    remove_list(&disk);
     let broker = start(&disk).await;
     broker.assert_lost("corrupt");
+    broker.follow_other().await;
+    assert_eq!(broker.in_dir("/a").log.end_offset(), 0);
+    broker.set_other_fenced(true).await;
     broker.stop().await;
 }
 

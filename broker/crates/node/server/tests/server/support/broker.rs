@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_net::ListenerRole;
-use barnabas_partitions::{Intervals, LogDir, maintain};
+use barnabas_partitions::{Intervals, LogDir, maintain, scrub};
 use barnabas_server::Node;
 use barnabas_server::access::Principal;
 use barnabas_server::node::{Identity, NodeParts};
@@ -185,11 +185,9 @@ pub(crate) fn dir_id(node_id: i32) -> Uuid {
 pub(super) fn tasks(node: &Arc<Node>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     for dir in node.replicas.partitions.dirs() {
-        tasks.spawn(maintain(
-            Arc::clone(&node.replicas.partitions),
-            Arc::clone(dir),
-            Intervals::default(),
-        ));
+        let (partitions, intervals) = (&node.replicas.partitions, Intervals::default());
+        tasks.spawn(maintain(Arc::clone(partitions), Arc::clone(dir), intervals));
+        tasks.spawn(scrub(Arc::clone(partitions), Arc::clone(dir), intervals.scrub));
     }
     tasks.spawn(Arc::clone(&node.coordinators.groups).run_timers());
     let (transactions, image) =

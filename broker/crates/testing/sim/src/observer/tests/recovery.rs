@@ -80,9 +80,16 @@ fn allows_topic_rejection_after_all_brokers_fenced() {
 fn progress(image: &Image, stable: i64, behind: i32, exempt: &[i32]) -> Option<ViolationKind> {
     let node = |id| {
         let metadata_end = if id == behind { 3 } else { 10 };
-        (id, NodeState { metadata_end, led: BTreeMap::from([(PARTITION, (stable, 7))]) })
+        (
+            id,
+            NodeState {
+                metadata_end,
+                led: BTreeMap::from([(PARTITION, (stable, 7))]),
+                damaged: None,
+            },
+        )
     };
-    let exempt = Exemptions { brokers: exempt.iter().copied().collect(), ..Exemptions::default() };
+    let exempt = Exemptions { brokers: exempt.iter().copied().collect() };
     let goal = RecoveryGoal { metadata_end: 10, min_isr: 2, exempt: &exempt };
     kind(unmet_condition(goal, image, &(1..=4).map(node).collect()))
 }

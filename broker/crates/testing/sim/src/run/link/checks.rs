@@ -38,9 +38,8 @@ impl ClusterPair<'_> {
         Box::pin(self.check_unselected_group()).await?;
         Box::pin(self.check_local_writes()).await?;
         Box::pin(self.check_transactions()).await?;
-        let (run, image, exempt) =
-            (self.target.run, Arc::clone(self.image()), Exemptions::default());
-        let probes = run.probe(self.target.router(), &image, &exempt).boxed_local();
+        let (run, image) = (self.target.run, Arc::clone(self.image()));
+        let probes = run.probe(self.target.router(), &image).boxed_local();
         self.complete("writes to all partitions", probes).await?;
         self.observer.compare(self.target.cluster, run.history);
         Some(())
@@ -48,9 +47,9 @@ impl ClusterPair<'_> {
 
     /// Checks that the source still accepts writes, and has its schemas.
     pub(super) async fn probe_source(&mut self) -> Option<()> {
-        let (run, exempt) = (self.source.run, Exemptions::default());
+        let run = self.source.run;
         let image = self.source.cluster.newest_image().unwrap_or_default();
-        let probes = run.probe(self.source.router(), &image, &exempt).boxed_local();
+        let probes = run.probe(self.source.router(), &image).boxed_local();
         self.complete("writes to the source", probes).await
     }
 

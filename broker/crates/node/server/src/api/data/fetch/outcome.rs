@@ -18,8 +18,10 @@ pub(super) struct FetchedPartition {
     pub(super) file: Option<FileSlice>,
     /// Set if the records are withheld until they have been read from the disk or the bucket.
     pub(super) prefetch: Option<Prefetch>,
-    /// Whether the replication throttle or the limit on prefetches withholds the records.
+    /// Whether the replication throttle, the limit on prefetches or damage withholds the records.
     pub(super) is_throttled: bool,
+    /// For a repair, the end of the damage at the fetch offset.
+    pub(super) damage_end: Option<i64>,
     /// Whether the bucket has failed or not yet delivered the records. Appends do not change that.
     pub(super) awaits_bucket: bool,
     /// The follower's high watermark. The fetch completes when the leader's exceeds it.
@@ -52,6 +54,7 @@ impl FetchedPartition {
             file: None,
             prefetch: None,
             is_throttled: false,
+            damage_end: None,
             awaits_bucket: false,
             known_high_watermark: known_high_watermark.unwrap_or(i64::MAX),
             is_for_follower: known_high_watermark.is_some(),

@@ -116,7 +116,7 @@ fn partition_data(
     files: &mut Vec<External>,
 ) -> PartitionData {
     let (bytes, removal_bound) = (outcome.bytes() as u64, outcome.removal_bound());
-    let FetchedPartition { key, result, replica, file, is_for_follower, .. } = outcome;
+    let FetchedPartition { key, result, replica, file, is_for_follower, damage_end, .. } = outcome;
     let result = result.as_mut().map_err(|error| *error).and_then(|read| {
         let range = read.range.take();
         let records = range.map(|range| records(&range, file.take(), files)).transpose()?;
@@ -154,6 +154,7 @@ fn partition_data(
             partition_index,
             error_code: error_for_version(ctx.version, error_code),
             high_watermark: -1,
+            damage_end_offset: damage_end.unwrap_or(-1),
             current_leader: current_leader(cluster, replicas, ctx, *key, error_code),
             records: Some(Records::default()),
             ..PartitionData::default()

@@ -35,6 +35,8 @@ pub(super) struct Fetch<'a> {
     reader: Reader,
     max_bytes: usize,
     follower: Option<(NodeId, BrokerEpoch)>,
+    /// Whether a broker reads like a consumer, to repair its replica.
+    is_repair: bool,
     /// Whether the follower's position has been reported to the leader.
     is_position_reported: bool,
     rack: String,
@@ -72,12 +74,17 @@ impl<'a> Fetch<'a> {
             },
             max_bytes,
             follower,
+            is_repair: request.is_repair && ctx.allows(Operation::ClusterAction, Resource::Cluster),
             is_position_reported: false,
             rack: request.rack_id.clone(),
             may_wait: max_wait_ms > 0 && min_bytes > 0,
             min_bytes,
             deadline_ms: ctx.received_ms + i64::from(max_wait_ms),
         }
+    }
+
+    pub(super) fn is_from_client(&self) -> bool {
+        self.follower.is_none() && !self.is_repair
     }
 
     pub(super) fn mark_position_reported(&mut self) {
@@ -140,7 +147,7 @@ impl<'a> Fetch<'a> {
             replicas.reassigned_out.inc_by(reassigned as u64);
             return Duration::ZERO;
         }
-        self.ctx.charge(usage)
+        if self.is_repair { Duration::ZERO } else { self.ctx.charge(usage) }
     }
 
     /// Removes the idle partitions from the plan of a consumer without a session. Returns the
@@ -192,7 +199,8 @@ impl<'a> Fetch<'a> {
         let mut inline = InlineBudget::default();
         for outcome in round {
             let (Some(replica), Ok(read)) = (&outcome.replica, &outcome.result) else { continue };
-            if !outcome.is_in_memory() && !inline.admit(outcome.bytes()) {
+            // Damage in a file slice would close the connection, which a broker shares.
+            if !outcome.is_in_memory() && !self.is_repair && !inline.admit(outcome.bytes()) {
                 outcome.file = replica.file_slice(read, &self.reader, &self.node.clock);
             }
             if outcome.file.is_none() {
@@ -337,6 +345,12 @@ impl<'a> Fetch<'a> {
             outcome.result = Ok(read);
         } else {
             let located = Box::pin(self.locate(replica, &params, prefetcher.map(|it| it.0))).await;
+            let located = located.or_else(|error| {
+                // Clients retry without backoff, so the response waits.
+                outcome.is_throttled |= error.is_damage();
+                outcome.damage_end = self.damage_end(replica, offset);
+                self.withhold_damage(replica, &params, error)
+            });
             outcome.awaits_bucket = self.follower.is_none()
                 && matches!(
                     located,
@@ -351,7 +365,8 @@ impl<'a> Fetch<'a> {
         self.check_copied_tail(image, replica, requested, read);
         let checked =
             if self.follower.is_some() && replica.is_probe(offset, requested.high_watermark) {
-                answer_probe(requested, has_room && outcome.prefetch.is_none(), read)
+                let is_withheld = outcome.prefetch.is_some() || outcome.is_throttled;
+                answer_probe(requested, has_room && !is_withheld, read)
             } else if read.diverging.is_none() && !self.is_position_reported {
                 self.report_position(replica, requested, read)
             } else {
@@ -382,6 +397,26 @@ impl<'a> Fetch<'a> {
         } else {
             self.node.replicas.partitions.locate_or_download(replica, params, &self.reader).await
         }
+    }
+
+    /// For a repair, where the damage at `offset` ends.
+    fn damage_end(&self, replica: &Replica, offset: i64) -> Option<i64> {
+        let damaged = self.is_repair.then(|| replica.log.damaged_offsets())?;
+        damaged.into_iter().find(|it| it.contains(&offset)).map(|it| it.end)
+    }
+
+    /// Gives a follower no records instead of an error, so that its fetch still counts.
+    fn withhold_damage(
+        &self,
+        replica: &Replica,
+        params: &ReadParams,
+        error: PartitionError,
+    ) -> Result<(ReadResult, Option<Prefetch>), PartitionError> {
+        if self.follower.is_none() || !error.is_damage() {
+            return Err(error);
+        }
+        let empty = replica.read_cached(&ReadParams { max_bytes: 0, min_one: false, ..*params })?;
+        empty.map(|read| (read, None)).ok_or(error)
     }
 
     /// Makes `read` diverge if the follower has a [`Replica::unverified_tail`].
@@ -492,10 +527,10 @@ impl<'a> Fetch<'a> {
             (None, TopicRef::Name(name)) => name,
             (None, TopicRef::Id(_)) => return Err(unknown),
         };
-        let allowed = if self.follower.is_some() {
-            self.ctx.allows(Operation::ClusterAction, Resource::Cluster)
-        } else {
+        let allowed = if self.is_from_client() {
             self.ctx.allows(Operation::Read, Resource::Topic(name))
+        } else {
+            self.ctx.allows(Operation::ClusterAction, Resource::Cluster)
         };
         if !allowed {
             return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
