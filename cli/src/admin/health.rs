@@ -8,10 +8,11 @@ use std::iter::repeat;
 use std::time::Duration;
 
 use barnabas_client::cluster::Moves;
+use barnabas_wire::api::DescribeLogDirsRequest;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::disks::{FreeSpace, disks};
+use self::disks::{FreeSpace, add_damage, disks, unchecked};
 use crate::admin::lag;
 use crate::cluster::health::cause;
 use crate::cluster::{Cluster, Metadata};
@@ -55,13 +56,24 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
         sleep(POLL_INTERVAL).await;
     };
     let behind = Box::pin(lag::most_lagging_groups(cluster, GROUPS_MAX));
-    let (disks, groups) =
-        tokio::join!(disks(cluster, &metadata), query_or_warn("consumer lag", behind));
-    let mut report = report(&metadata, &moves, &disks);
+    let request = DescribeLogDirsRequest { topics: None };
+    let log_dirs = cluster.describe_log_dirs(&metadata, &request);
+    let (log_dirs, groups) = tokio::join!(log_dirs, query_or_warn("consumer lag", behind));
+    let mut report = report(&metadata, &moves, &disks(&log_dirs));
+    add_damage(&mut report, &log_dirs);
+    let unchecked = unchecked(metadata.brokers.keys().copied(), &log_dirs);
+    if !unchecked.is_empty() && may_report_damage(cluster).await {
+        report.warnings.extend(unchecked);
+    }
     report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
     report.warnings.extend(note);
     let report = quorum::add_to(report, health.quorum);
     Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])))
+}
+
+/// False if the cluster is known to run Apache Kafka, which lacks the extensions feature.
+async fn may_report_damage(cluster: &Cluster) -> bool {
+    !matches!(timeout(DETAILS_TIMEOUT, Box::pin(cluster.extensions_level())).await, Ok(Ok(None)))
 }
 
 /// Runs an optional query with a timeout, and converts a failure to a warning.
