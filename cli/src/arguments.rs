@@ -69,7 +69,7 @@ pub(crate) enum Command {
     /// Manage topics.
     #[command(subcommand)]
     Topic(TopicCommand),
-    /// List and move partitions, and elect leaders.
+    /// List, move and verify partitions, and elect leaders.
     #[command(subcommand)]
     Partition(PartitionCommand),
     /// Balance replicas, leaders and bytes across the brokers, or drain brokers.

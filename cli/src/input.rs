@@ -8,11 +8,11 @@ pub(crate) mod rate;
 pub(crate) mod suggestion;
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
 use crate::error::Error;
-use crate::text::decode_document;
+use crate::text::{decode_document, print_note};
 
 const FILE_BYTES_MAX: usize = 16 << 20;
 
@@ -35,4 +35,17 @@ pub(crate) fn read<T>(
         Err(error) => Err(error.to_string()),
     };
     parsed.map_err(|cause| Error::Usage(format!("{}: {cause}", path.display())))
+}
+
+/// Asks for the `name` of a resource of this `kind` before an irreversible `action`.
+pub(crate) fn confirm(action: &str, kind: &str, name: &str) -> Result<(), Error> {
+    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Err(Error::Usage(format!("{action} cannot be undone: confirm it with --yes")));
+    }
+    print_note(&format!("{action} cannot be undone. To confirm, enter the {kind}'s name, {name}:"));
+    let mut input = String::new();
+    if io::stdin().read_line(&mut input).is_ok() && input.trim() == name {
+        return Ok(());
+    }
+    Err(Error::Failed("not confirmed: nothing was changed".to_owned()))
 }

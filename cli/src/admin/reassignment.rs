@@ -2,7 +2,7 @@
 
 mod cancellation;
 mod file;
-mod progress;
+pub(crate) mod progress;
 mod requested;
 mod requests;
 mod runner;

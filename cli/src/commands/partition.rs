@@ -1,5 +1,9 @@
 //! `barnabas partition`.
 
+mod replicas;
+mod skip;
+mod verify;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -71,6 +75,14 @@ pub(crate) enum PartitionCommand {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Check every replica of a topic for damaged records.
+    ///
+    /// The brokers repair what they find. Exits with 3 if damage remains.
+    Verify(verify::Verify),
+    /// Give up the records that no replica has intact, so that consumers can read past them.
+    ///
+    /// Asks for confirmation, and cannot be undone.
+    SkipLost(skip::SkipLost),
 }
 
 #[derive(Debug, Args)]
@@ -137,6 +149,8 @@ pub(crate) async fn run(
             ensure_idle(cluster).await?;
             reassignment::remove_throttles(cluster, *dry_run).await
         }
+        PartitionCommand::Verify(command) => Box::pin(command.run(cluster)).await,
+        PartitionCommand::SkipLost(command) => Box::pin(command.run(cluster)).await,
     }
 }
 

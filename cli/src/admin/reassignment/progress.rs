@@ -9,7 +9,7 @@ use crate::text::print_note;
 
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
-pub(super) struct Progress {
+pub(crate) struct Progress {
     bar: ProgressBar,
     moves: usize,
     bytes: u64,
@@ -17,7 +17,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    pub(super) fn new(moves: usize, bytes: u64) -> Self {
+    pub(crate) fn new(moves: usize, bytes: u64) -> Self {
         let bar = ProgressBar::new(bytes.saturating_add(moves as u64));
         if let Ok(style) = ProgressStyle::with_template("{bar:16} {percent:>3}% {wide_msg}") {
             bar.set_style(style);
@@ -26,7 +26,7 @@ impl Progress {
     }
 
     /// `speed` is the measured bytes per second, if any.
-    pub(super) fn show(&mut self, moves_left: usize, bytes_left: u64, speed: Option<u64>) {
+    pub(crate) fn show(&mut self, moves_left: usize, bytes_left: u64, speed: Option<u64>) {
         let done = self.moves - moves_left;
         let estimate = match speed.filter(|_| bytes_left > 0) {
             None => String::new(),

@@ -4,7 +4,6 @@
 mod tests;
 
 use std::collections::BTreeMap;
-use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use barnabas_metadata::link::{DesiredState, Link, LinkPhase, LinkState, LinkStatus};
@@ -17,6 +16,7 @@ use super::session::{
 use super::{access, tables};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
+use crate::input;
 use crate::input::duration::duration;
 use crate::input::interrupt::Interrupts;
 use crate::output::Report;
@@ -272,15 +272,7 @@ fn confirm(status: &LinkStatus, is_confirmed: bool) -> Result<()> {
     if let Some(note) = tables::uncounted_loss(status) {
         print_note(&note);
     }
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Err(Error::Usage("a failover cannot be undone: confirm it with --yes".to_owned()));
-    }
-    let (name, mut input) = (&status.link.name, String::new());
-    print_note(&format!("a failover cannot be undone. To confirm, enter the link's name, {name}:"));
-    if io::stdin().read_line(&mut input).is_ok() && input.trim() == name {
-        return Ok(());
-    }
-    Err(Error::Failed("not confirmed: nothing was changed".to_owned()))
+    input::confirm("a failover", "link", &status.link.name)
 }
 
 fn ensure_promotable(link: &Link) -> Result<()> {
