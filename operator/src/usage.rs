@@ -5,11 +5,13 @@
 
 mod aggregate;
 mod counters;
+mod damage;
 mod sampler;
 mod scrape;
 mod snapshot;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use damage::*;
 pub(crate) use sampler::{BrokerEndpoints, Targets, UsageCache};
 pub(crate) use snapshot::*;

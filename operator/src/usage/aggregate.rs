@@ -1,16 +1,19 @@
 //! Combines the brokers' responses into a snapshot of bounded size. No I/O.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_wire::api::describe_log_dirs::{DescribeLogDirsResult, DescribeLogDirsTopic};
 use jiff::Timestamp;
 
 use super::counters::Counters;
+use super::damage::Damage;
 use super::snapshot::{BrokerUsage, Rates, ReplicaSize, TopicUsage, Usage, Volume};
 
 pub(super) const TOPICS_MAX: usize = 30_000;
 pub(super) const REPLICAS_MAX: usize = 400_000;
+/// The damaged replicas that are recorded for a broker beyond these limits.
+pub(super) const DAMAGED_MAX: usize = 10_000;
 const TOPIC_NAME_MAX: usize = 249;
 /// Keeps sums of reported sizes from overflowing.
 const REPLICA_BYTES_MAX: u64 = u64::MAX / REPLICAS_MAX as u64;
@@ -40,19 +43,24 @@ impl Interval<'_> {
 pub(super) struct Aggregate {
     brokers: BTreeMap<i32, BrokerUsage>,
     topics: BTreeMap<String, TopicUsage>,
+    damage: Damage,
+    damage_only: BTreeSet<i32>,
+    /// Includes the brokers that were left out.
+    responded: BTreeSet<i32>,
     replicas: usize,
     is_truncated: bool,
 }
 
 impl Aggregate {
-    /// Adds a broker with its only log directory. Returns false, and adds nothing, if the snapshot
-    /// would exceed its limits.
+    /// Adds a broker with its only log directory. Returns false, and adds only its damage, if the
+    /// snapshot would exceed its limits.
     pub(super) fn add(
         &mut self,
         broker: i32,
         dir: DescribeLogDirsResult,
         interval: Option<Interval<'_>>,
     ) -> bool {
+        self.responded.insert(broker);
         let replicas: usize = dir.topics.iter().map(|topic| topic.partitions.len()).sum();
         let new_topics = dir.topics.iter().filter(|it| !self.topics.contains_key(&it.name)).count();
         if self.replicas + replicas > REPLICAS_MAX
@@ -60,6 +68,7 @@ impl Aggregate {
             || dir.topics.iter().any(|topic| topic.name.len() > TOPIC_NAME_MAX)
         {
             self.is_truncated = true;
+            self.add_damage_only(broker, &dir);
             return false;
         }
         self.replicas += replicas;
@@ -76,6 +85,19 @@ impl Aggregate {
         true
     }
 
+    fn add_damage_only(&mut self, broker: i32, dir: &DescribeLogDirsResult) {
+        let topics = dir.topics.iter().filter(|topic| topic.name.len() <= TOPIC_NAME_MAX);
+        let mut damaged = topics
+            .flat_map(|topic| topic.partitions.iter().map(move |replica| (&topic.name, replica)))
+            .filter(|(_, replica)| !replica.is_future_key && !replica.damage.is_empty());
+        for (topic, replica) in damaged.by_ref().take(DAMAGED_MAX) {
+            self.damage.insert(topic, replica.partition_index, broker, replica.into());
+        }
+        if damaged.next().is_none() {
+            self.damage_only.insert(broker);
+        }
+    }
+
     /// Returns the size of the added replicas.
     fn add_topic(
         &mut self,
@@ -83,6 +105,9 @@ impl Aggregate {
         topic: DescribeLogDirsTopic,
         interval: Option<Interval<'_>>,
     ) -> u64 {
+        for replica in topic.partitions.iter().filter(|it| !it.is_future_key) {
+            self.damage.insert(&topic.name, replica.partition_index, broker, replica.into());
+        }
         let rates = interval.and_then(|it| it.rates(&topic.name));
         let empty = TopicUsage { rates: Some(Rates::default()), ..TopicUsage::default() };
         let usage = self.topics.entry(topic.name).or_insert(empty);
@@ -114,10 +139,17 @@ impl Aggregate {
             let old = previous.topics.get(name).and_then(|it| it.rates).unwrap_or_default();
             topic.rates = topic.rates.map(|new| old.zip(new, average));
         }
+        for (topic, partition, broker, it) in previous.damage.iter() {
+            if !self.responded.contains(&broker) {
+                self.damage.insert(topic, partition, broker, it);
+            }
+        }
         Usage {
             at: Some(at),
             brokers: self.brokers,
             topics: self.topics,
+            damage: self.damage,
+            damage_only: self.damage_only,
             is_truncated: self.is_truncated,
         }
     }

@@ -1,9 +1,11 @@
 //! The result of sampling a cluster. No I/O.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
+
+use super::damage::Damage;
 
 /// The usage of a cluster. The default value means that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +16,10 @@ pub(crate) struct Usage {
     pub brokers: BTreeMap<i32, BrokerUsage>,
     /// The topics with a replica on one of these brokers.
     pub topics: BTreeMap<String, TopicUsage>,
+    /// Includes the last report of each broker that did not respond.
+    pub damage: Damage,
+    /// The brokers that were left out of `brokers`, but whose damage is complete in `damage`.
+    pub damage_only: BTreeSet<i32>,
     /// Whether brokers were left out because the snapshot reached its size limits.
     pub is_truncated: bool,
 }
@@ -75,6 +81,11 @@ impl Usage {
     /// Whether all these brokers responded.
     pub(crate) fn covers(&self, brokers: impl IntoIterator<Item = i32>) -> bool {
         brokers.into_iter().all(|id| self.brokers.contains_key(&id))
+    }
+
+    /// Whether a later sample may reveal damage that `broker` already knows of.
+    pub(crate) fn awaits_report(&self, broker: i32) -> bool {
+        !self.covers([broker]) && !self.damage_only.contains(&broker)
     }
 
     pub(crate) fn replica_size(&self, topic: &str, partition: i32, broker: i32) -> Option<u64> {

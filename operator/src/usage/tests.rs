@@ -3,17 +3,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_wire::api::describe_log_dirs::{
-    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+    DamagedOffsets, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use jiff::Timestamp;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use super::aggregate::{Aggregate, Interval, REPLICAS_MAX};
+use super::aggregate::{Aggregate, DAMAGED_MAX, Interval, REPLICAS_MAX};
 use super::counters::{Counters, Parser};
 use super::scrape::scrape;
-use super::{BrokerEndpoints, Rates, Targets, Usage, UsageCache, Volume};
+use super::{BrokerEndpoints, Damage, Rates, ReplicaDamage, Targets, Usage, UsageCache, Volume};
 use crate::kafka::{Admin, Transport};
 use crate::key::ClusterKey;
 
@@ -81,6 +81,23 @@ fn combines_sizes_rates_and_latency() {
 }
 
 #[test]
+fn keeps_damage_until_its_broker_reports_again() {
+    let next = |previous: &Usage, broker, dir| {
+        let mut aggregate = Aggregate::default();
+        assert!(aggregate.add(broker, dir, None));
+        aggregate.finish(previous, Timestamp::UNIX_EPOCH)
+    };
+    let mut damaged = dir(&[50, 50]);
+    let replica = &mut damaged.topics[0].partitions[1];
+    replica.damage.push(DamagedOffsets { is_lost: true, ..DamagedOffsets::default() });
+    replica.repairs = 2;
+    let usage = next(&next(&Usage::default(), 0, damaged), 1, dir(&[50, 50]));
+    let expected = ReplicaDamage { is_damaged: true, is_lost: true, repairs: 2 };
+    assert_eq!(Vec::from_iter(usage.damage.iter()), [("orders", 1, 0, expected)]);
+    assert_eq!(next(&usage, 0, dir(&[50, 50])).damage, Damage::default());
+}
+
+#[test]
 fn records_unuploaded_size_of_tiered_leaders() {
     let (mut aggregate, mut leader) = (Aggregate::default(), dir(&[50, 50]));
     leader.topics[0].partitions[0].uploaded_size = 40;
@@ -119,6 +136,23 @@ fn omits_brokers_beyond_the_limit() {
     let usage = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH);
     assert!(usage.covers([0]) && !usage.covers([1]));
     assert!(usage.is_truncated);
+}
+
+#[test]
+fn records_damage_of_omitted_brokers() {
+    let next = |previous: &Usage, damaged: usize| {
+        let (mut aggregate, mut large) = (Aggregate::default(), dir(&vec![1; REPLICAS_MAX + 1]));
+        for replica in &mut large.topics[0].partitions[..damaged] {
+            replica.damage.push(DamagedOffsets::default());
+        }
+        assert!(!aggregate.add(1, large, None));
+        aggregate.finish(previous, Timestamp::UNIX_EPOCH)
+    };
+    let usage = next(&Usage::default(), DAMAGED_MAX + 1);
+    assert_eq!((usage.damage.iter().count(), usage.awaits_report(1)), (DAMAGED_MAX, true));
+    let usage = next(&usage, 1);
+    assert_eq!((usage.damage.iter().count(), usage.awaits_report(1)), (1, false));
+    assert!(usage.awaits_report(2), "broker 2 did not respond");
 }
 
 #[tokio::test]

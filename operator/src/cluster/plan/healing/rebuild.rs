@@ -131,6 +131,21 @@ fn check(id: i32, pool: &Pool, target: &Target, state: &ClusterState) -> Result<
     if let Some(other) = unhealthy.chain(lagging).find(survives) {
         return Err(format!("node {other} must be ready and in sync first"));
     }
+    for it in live.partitions.iter().filter(|it| it.replicas.contains(&id)) {
+        for &other in it.replicas.iter().filter(|id| survives(id)) {
+            if state.usage.damage.get(&it.topic, it.index, other).is_damaged {
+                return Err(format!(
+                    "the replica of {}-{} on broker {other} is damaged, and this volume may have \
+                     the only intact copy; restore the Node if the repair does not finish, or \
+                     replace the volume by hand to accept the loss",
+                    it.topic, it.index
+                ));
+            }
+            if it.isr.contains(&other) && state.usage.awaits_report(other) {
+                return Err(format!("broker {other} has not reported on its replicas yet"));
+            }
+        }
+    }
     let since = observed.claims.get(&pool.claim(id)).and_then(lost_since);
     if since.is_none_or(|since| observed.at.duration_since(since) < GRACE_PERIOD) {
         return Err(format!("the Node has {} s to register again", GRACE_PERIOD.as_secs()));

@@ -13,7 +13,7 @@ use crate::cluster::plan::roll::tests::healthy;
 use crate::cluster::state::healing::NODE_LOST_AT;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
-use crate::usage::{BrokerUsage, ReplicaSize, TopicUsage, Volume};
+use crate::usage::{BrokerUsage, ReplicaDamage, ReplicaSize, TopicUsage, Volume};
 
 const GIB: u64 = 1 << 30;
 const CLAIM: &str = "data-events-brokers-0";
@@ -54,6 +54,8 @@ impl World {
     fn with_lost(ids: &[i32]) -> Self {
         let mut world = Self::new(three_node_cluster());
         let (pool, start) = (world.target.pools[0].clone(), Timestamp::UNIX_EPOCH.to_string());
+        let reported = (0..3).map(|id| (id, BrokerUsage::default()));
+        Arc::make_mut(&mut world.state.usage).brokers.extend(reported);
         for &id in ids {
             let claim = json!({"metadata": {"annotations": {NODE_LOST_AT: start}}});
             world.state.observed.claims.insert(pool.claim(id), from(claim));
@@ -174,6 +176,21 @@ fn rebuilds_only_when_safe() {
     waits("t-1 has no other", |it| it.live().partitions[1].leader = None);
     waits("node 2 must be ready", |it| it.live().partitions[1].isr = vec![1]);
     waits("register again", |it| it.state.observed.at -= SignedDuration::from_secs(1));
+}
+
+#[test]
+fn rebuild_waits_for_damage_on_other_brokers() {
+    let damaged_on = |broker| {
+        let mut world = World::with_lost(&[0]);
+        let damage = ReplicaDamage { is_damaged: true, ..ReplicaDamage::default() };
+        Arc::make_mut(&mut world.state.usage).damage.insert("t", 1, broker, damage);
+        world
+    };
+    damaged_on(2).assert_waits("t-1 on broker 2 is damaged");
+    let mut world = damaged_on(0);
+    assert_eq!(world.steps(), CLAIM);
+    Arc::make_mut(&mut world.state.usage).brokers.remove(&1);
+    world.assert_waits("broker 1 has not reported");
 }
 
 #[test]

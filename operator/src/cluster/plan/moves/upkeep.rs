@@ -56,6 +56,9 @@ fn is_rebalance_over(view: &MoveView<'_>) -> bool {
 }
 
 /// Reverts moves to brokers that are gone or no longer eligible. The next plan redirects them.
+///
+/// The controller completes a move by itself. That is safe once a new replica has caught up, so
+/// only a move without one is reverted for damage.
 fn revert(view: &MoveView<'_>) -> Option<MoveRequest> {
     let is_gone = |id: i32| {
         let fenced_since = view.moves.fenced_since.get(&id);
@@ -68,9 +71,12 @@ fn revert(view: &MoveView<'_>) -> Option<MoveRequest> {
         let is_excluded = |id: i32| placement.as_ref().is_some_and(|it| it.excludes(id));
         it.adding().any(|id| is_gone(id) || view.target.is_cordoned(id) || is_excluded(id))
             || it.cause == Cause::Topic && factor.is_some_and(|factor| factor < it.to.len())
+            || it.adding().next().is_none()
+                && view.endangers_repair(&it.topic, it.partition, &it.to)
     };
     let reverted = |it: &MoveRecord| MoveRecord { from: fallback(view, it), ..it.clone() };
-    let obsolete: Vec<MoveRecord> = view.moves.active().filter(is_obsolete).map(reverted).collect();
+    let mut obsolete: Vec<_> = view.moves.active().filter(is_obsolete).map(reverted).collect();
+    obsolete.retain(|it| !view.endangers_repair(&it.topic, it.partition, &it.from));
     (!obsolete.is_empty()).then_some(MoveRequest::Revert(obsolete))
 }
 

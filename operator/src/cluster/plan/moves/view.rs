@@ -107,19 +107,37 @@ impl<'a> MoveView<'a> {
     }
 
     /// Drops the moves that cannot start now. A move needs a leader and live destinations, and may
-    /// shrink the ISR only by lowering the replication factor.
+    /// shrink the ISR only by lowering the replication factor. It must not endanger a repair.
     pub(super) fn startable(&self, mut pending: Vec<Move>) -> Vec<Move> {
         let recorded = self.moves.journal.moves.iter().map(|it| (it.topic.as_str(), it.partition));
         let recorded: BTreeSet<_> = recorded.collect();
         pending.retain(|it| {
             let Some(partition) = self.partition(&it.topic, it.index) else { return false };
             let kept = it.to.iter().filter(|id| partition.isr.contains(id)).count();
+            // A replica that has caught up is intact. Without a new one, only reports can tell.
+            let is_unreported =
+                |id: &i32| partition.isr.contains(id) && self.usage.awaits_report(*id);
+            let is_blind = it.to.len() < it.from.len() && it.to.iter().any(is_unreported);
             partition.leader.is_some()
+                && !is_blind
+                && !self.endangers_repair(&it.topic, it.index, &it.to)
                 && it.adding().all(|id| self.is_live(id))
                 && kept + it.adding().count() >= partition.isr.len().min(it.to.len())
                 && !recorded.contains(&(it.topic.as_str(), it.index))
         });
         pending
+    }
+
+    /// Whether assigning a partition `to` these brokers would keep a damaged replica, and drop one
+    /// that its repair may need. Damage on the dropped replicas does not count.
+    pub(super) fn endangers_repair(&self, topic: &str, index: i32, to: &[i32]) -> bool {
+        let is_damaged =
+            |id: &i32| self.usage.damage.get(topic, index, *id).is_damaged && self.is_live(*id);
+        to.iter().any(is_damaged)
+            && self.partition(topic, index).is_some_and(|it| {
+                let is_source = |id: &i32| it.isr.contains(id) || !it.adding.contains(id);
+                it.replicas.iter().any(|id| is_source(id) && !to.contains(id))
+            })
     }
 }
 

@@ -51,7 +51,10 @@ impl MoveRequest {
             }
             Self::Revert(moves) => (
                 Some("CancellingMoves"),
-                format!("cancelling {} moves whose destination is not eligible", moves.len()),
+                format!(
+                    "cancelling {} moves whose destination is not eligible or is damaged",
+                    moves.len()
+                ),
             ),
             Self::SetRate(Some(rate)) => {
                 (None, format!("set the replication throttle to {rate} bytes/s"))
