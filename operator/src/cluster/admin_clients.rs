@@ -1,5 +1,5 @@
-//! Per-cluster state kept between reconciliations: the admin client and the time of the last
-//! change.
+//! Per-cluster state kept between reconciliations: the admin client, the time of the last change
+//! and the repairs that were reported.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,6 +14,7 @@ use crate::fingerprint;
 use crate::kafka::Admin;
 use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
+use crate::usage::Damage;
 
 /// Creates and caches admin clients.
 pub(crate) struct AdminClients {
@@ -21,13 +22,15 @@ pub(crate) struct AdminClients {
     connections: Arc<Connections>,
     clients: Mutex<BTreeMap<ClusterKey, Arc<Admin>>>,
     last_changes: Mutex<BTreeMap<ClusterKey, (u64, Instant)>>,
+    damage: Mutex<BTreeMap<ClusterKey, Damage>>,
 }
 
 impl AdminClients {
     /// Creates an empty cache whose clients use these connection settings.
     #[must_use]
     pub(crate) fn new(io: Arc<dyn Io>, connections: Arc<Connections>) -> Self {
-        Self { io, connections, clients: Mutex::default(), last_changes: Mutex::default() }
+        let (clients, last_changes, damage) = Default::default();
+        Self { io, connections, clients, last_changes, damage }
     }
 
     /// Returns the broker connection settings.
@@ -61,8 +64,14 @@ impl AdminClients {
         now.duration_since(last_change.1)
     }
 
+    /// Stores the damage that a reconciliation saw, and returns what the previous one saw.
+    pub(crate) fn replace_damage(&self, key: &ClusterKey, now: Damage) -> Option<Damage> {
+        self.damage.lock().unpoisoned().insert(key.clone(), now)
+    }
+
     /// Removes the state of a deleted cluster.
     pub(crate) fn remove(&self, key: &ClusterKey) {
+        self.damage.lock().unpoisoned().remove(key);
         self.last_changes.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);
         self.connections.remove(key);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use kube::Client;
 use kube::runtime::controller::Action as Next;
+use kube::runtime::events::EventType;
 use tokio::time::Instant;
 
 use super::apply::{StepFailures, execute, still_rolling};
@@ -27,7 +28,7 @@ use super::state::holds::{Blocks, Held, Hold};
 use super::state::observed::Observed;
 use super::status::report::report;
 use super::status::store::store_status;
-use super::status::{bucket, console, moves};
+use super::status::{bucket, console, damage, moves};
 use super::target::Target;
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
@@ -206,9 +207,23 @@ async fn plan_and_apply(
     moves::fill(&mut status, cluster.status.as_ref(), target, &state);
     let (status, health) = rollout.report(status, health, failures.non_blocking.is_some());
     let (mut status, health) = bucket::report(status, health, cluster, target, &state);
+    damage::report(&mut status, cluster, &state);
+    publish_repairs(context, cluster, &state).await;
     console::report(&mut status, cluster, target, state.observed.at);
     let health = client_hold::explain(health, target, &state);
     finish(context, cluster, target, status, health, failures).await
+}
+
+/// The first sample is only the baseline, so that a new operator does not repeat old Events.
+async fn publish_repairs(context: &Context, cluster: &KafkaCluster, state: &ClusterState) {
+    let now = &state.usage.damage;
+    if !state.usage.brokers.is_empty()
+        && let Some(before) = context.admins.replace_damage(&key_of(cluster), now.clone())
+        && let Some(note) = damage::repairs(&before, now)
+    {
+        Box::pin(context.events.publish(cluster, EventType::Normal, "ReplicasRepaired", &note))
+            .await;
+    }
 }
 
 /// Lets drains proceed between the attempts of a restart that a failure holds up.

@@ -4,6 +4,7 @@ pub(crate) mod bootstrap;
 pub(crate) mod bucket;
 pub(crate) mod console;
 mod crash;
+pub(crate) mod damage;
 pub(crate) mod drains;
 pub(crate) mod exposure;
 pub(crate) mod moves;

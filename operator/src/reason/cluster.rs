@@ -175,6 +175,14 @@ reasons! {
     "KafkaCluster: Warning",
     "If there are several causes, the most urgent one is the reason, and the message lists the \
      others." {
+        [RecordsLost]:
+            "No replica has an intact copy of some records of the named partitions, so consumers \
+             cannot read past them.",
+            "[Give up the records](../operations/storage.md#skip-lost-records).";
+        ReplicasDamaged:
+            "The named replicas have [damaged records](../operations/storage.md#damaged-records). \
+             The Event `ReplicasRepaired` follows their repair.",
+            "If it lasts, check that all brokers are up and have free space.";
         PrefixInUse:
             "Another cluster has claimed the bucket prefix, so nothing is uploaded.",
             "Recreate the KafkaCluster with another prefix. **Set `deleteClaim: false` first** to \
