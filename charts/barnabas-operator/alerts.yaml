@@ -34,6 +34,32 @@ groups:
     annotations:
       summary: 'Acknowledged records of {{ $labels.kafka_barnabas_dev_cluster }} may be lost'
       runbook_url: docs/alerts.md#kafkauncleanelection
+  - alert: KafkaRecordsLost
+    expr: max by (namespace, kafka_barnabas_dev_cluster) (barnabas_lost_offset_ranges) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'No replica of {{ $labels.kafka_barnabas_dev_cluster }} has an intact copy of some records'
+      runbook_url: docs/alerts.md#kafkarecordslost
+  - alert: KafkaRepairStalled
+    # Also fires for lost records, which must not hide a stalled repair of another replica.
+    expr: max by (namespace, kafka_barnabas_dev_cluster, pod) (barnabas_damaged_replicas) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.pod }} cannot repair its damaged replicas'
+      runbook_url: docs/alerts.md#kafkarepairstalled
+  - alert: KafkaDamageFound
+    # `increase` misses the damage that a new pod finds before its first scrape.
+    expr: |
+      sum by (namespace, kafka_barnabas_dev_cluster, pod) (
+        increase(barnabas_damage_found_total[1h]) > 0
+        or (barnabas_damage_found_total > 0 unless barnabas_damage_found_total offset 1h)
+      )
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.pod }} found damaged data on its volume'
+      runbook_url: docs/alerts.md#kafkadamagefound
   - alert: KafkaLogDirOffline
     expr: max by (namespace, kafka_barnabas_dev_cluster, pod) (kafka_log_logmanager_offlinelogdirectorycount) > 0
     for: 1m

@@ -480,6 +480,8 @@ mod tests {
         let is_of_broker = |name: &str| {
             name.starts_with("barnabas_backup_")
                 || name.starts_with("barnabas_bucket_")
+                || name.starts_with("barnabas_damage")
+                || name.starts_with("barnabas_lost_offset_")
                 || name.starts_with("barnabas_sweeper_")
                 || name.starts_with("barnabas_tiered_storage_")
                 || name.starts_with("barnabas_tenant_")

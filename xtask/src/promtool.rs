@@ -16,6 +16,7 @@ pub(crate) fn check() -> Result<Command> {
     promtool.current_dir(barnabas_testkit::repository().join("xtask/tests/alerts")).args([
         "test",
         "rules",
+        "damage.yaml",
         "deliberate.yaml",
         "faults.yaml",
         "links.yaml",

@@ -1,8 +1,8 @@
 //! Maps each alert of the chart to the fault that triggers it.
 
 use self::Cause::{
-    Broker, Bucket, Certificate, Connect, Consumer, Link, Operator, Placement, Producer, Quorum,
-    Standalone,
+    Broker, Bucket, Certificate, Connect, Consumer, Damage, Link, Operator, Placement, Producer,
+    Quorum, Standalone,
 };
 
 /// A fault that triggers alerts.
@@ -29,6 +29,8 @@ pub(super) enum Cause {
     Standalone,
     /// Lost objects and records. Only promtool tests these, on synthetic series.
     Bucket,
+    /// Damaged replicas. Only promtool tests these, on synthetic series.
+    Damage,
     /// Faults of a cluster link. Only promtool tests these, on synthetic series.
     Link,
     /// A majority in one rack. Only promtool tests this, on synthetic series.
@@ -41,6 +43,9 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaUnderMinIsr", Broker),
     ("KafkaUnderReplicated", Broker),
     ("KafkaUncleanElection", Standalone),
+    ("KafkaRecordsLost", Damage),
+    ("KafkaRepairStalled", Damage),
+    ("KafkaDamageFound", Damage),
     ("KafkaLogDirOffline", Standalone),
     ("KafkaDiskFull", Standalone),
     ("KafkaDiskFillsUp", Standalone),
