@@ -8,6 +8,7 @@ use barnabas_client::cluster::{
     metadata_request,
 };
 use barnabas_security::Operation;
+use barnabas_wire::api::describe_log_dirs::DescribeLogDirsPartition;
 use barnabas_wire::api::list_partition_reassignments::OngoingTopicReassignment;
 use barnabas_wire::api::{
     DescribeLogDirsRequest, DescribeLogDirsResponse, MetadataRequest, MetadataResponse,
@@ -18,7 +19,7 @@ use tokio::time::Instant;
 use crate::backend::Backend;
 use crate::groups::{self, Denial};
 use crate::query::{TIMEOUT, denial, error_text, explain, is_denied, timed};
-use crate::snapshot::{Broker, Offsets, Partition, Scope, Section, Snapshot, Topic};
+use crate::snapshot::{Broker, Offsets, Partition, ReplicaDamage, Scope, Section, Snapshot, Topic};
 use crate::source::SourceError;
 
 /// Denied requests are repeated at this interval, because brokers audit every denial.
@@ -268,6 +269,7 @@ fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse
                 if let Some(it) = snapshot.partition_mut(&topic.name, replica.partition_index) {
                     it.sizes.reserve_exact(1);
                     it.sizes.push((*id, replica.partition_size));
+                    it.damage.extend(damage(*id, replica));
                 }
             }
         }
@@ -282,6 +284,13 @@ fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse
         let cause = format!("Broker {id} did not report its log directories.");
         snapshot.gaps.insert(Section::Sizes, cause);
     }
+}
+
+fn damage(broker: i32, replica: &DescribeLogDirsPartition) -> Option<ReplicaDamage> {
+    let is_damaged = !replica.damage.is_empty();
+    let is_lost = replica.damage.iter().any(|it| it.is_lost);
+    let repairs = replica.repairs.try_into().unwrap_or(0);
+    (is_damaged || repairs > 0).then_some(ReplicaDamage { broker, is_damaged, is_lost, repairs })
 }
 
 fn add_moves(snapshot: &mut Snapshot, topics: Vec<OngoingTopicReassignment>) {

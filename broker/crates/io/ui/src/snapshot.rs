@@ -113,9 +113,25 @@ pub struct Partition {
     pub start: Option<i64>,
     /// The high watermark.
     pub end: Option<i64>,
+    /// The replicas that are damaged or were repaired.
+    pub damage: Vec<ReplicaDamage>,
     /// Pairs of broker ID and replica size in bytes.
     #[serde(skip)]
     pub sizes: Vec<(i32, i64)>,
+}
+
+/// The damage and the repairs of one replica.
+#[derive(Clone, Copy, Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub struct ReplicaDamage {
+    /// The ID of the replica's broker.
+    pub broker: i32,
+    /// Whether some records cannot be read from this replica.
+    pub is_damaged: bool,
+    /// Whether no replica has an intact copy of some of them.
+    pub is_lost: bool,
+    /// The segments repaired since the broker started.
+    pub repairs: u32,
 }
 
 /// A group of any type.
@@ -168,7 +184,9 @@ impl Snapshot {
 impl Partition {
     fn retained_bytes(&self) -> usize {
         let ids = self.replicas.len() + self.isr.len() + self.adding.len() + self.removing.len();
-        let lists = ids * size_of::<i32>() + size_of_val(self.sizes.as_slice());
+        let lists = ids * size_of::<i32>()
+            + size_of_val(self.sizes.as_slice())
+            + size_of_val(self.damage.as_slice());
         size_of::<(i32, Self)>() + lists + 3 * ALLOCATION_BYTES
     }
 

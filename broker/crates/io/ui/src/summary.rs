@@ -37,6 +37,9 @@ struct Health {
     partitions: usize,
     offline: usize,
     under_replicated: usize,
+    /// The partitions with a damaged replica, and those of them with lost records.
+    damaged: usize,
+    lost: usize,
     /// Whether a probe failed, so that the counts may be too low.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_stale: bool,
@@ -58,6 +61,8 @@ struct Load {
     replicas: usize,
     leaders: usize,
     out_of_sync: usize,
+    damaged: usize,
+    repairs: u64,
     bytes: Option<i64>,
     record_rate: Option<f64>,
 }
@@ -150,6 +155,8 @@ fn health<'a>(snapshot: &Snapshot, partitions: impl Iterator<Item = &'a Partitio
         health.partitions += 1;
         health.offline += usize::from(it.leader.is_none());
         health.under_replicated += usize::from(it.isr.len() < it.replication_factor());
+        health.damaged += usize::from(it.damage.iter().any(|it| it.is_damaged));
+        health.lost += usize::from(it.damage.iter().any(|it| it.is_lost));
     }
     health
 }
@@ -161,6 +168,10 @@ fn brokers(window: &Window) -> Vec<BrokerRow<'_>> {
             let load = loads.entry(id).or_default();
             load.replicas += 1;
             load.out_of_sync += usize::from(partition.is_lagging(id));
+            if let Some(damage) = partition.damage.iter().find(|it| it.broker == id) {
+                load.damaged += usize::from(damage.is_damaged);
+                load.repairs += u64::from(damage.repairs);
+            }
             if let Some(bytes) = partition.size_on(id) {
                 load.bytes = Some(bytes.saturating_add(load.bytes.unwrap_or(0)));
             }

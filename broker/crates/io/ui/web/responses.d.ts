@@ -29,7 +29,7 @@ interface Routes {
 
 type Acl = { principal: string, host: string, is_allowed: boolean, operation: string, resource_type: string, resource: string, is_prefix: boolean, };
 
-type Broker = { id: number, is_online: boolean, address: string | null, rack: string | null, volume_used: number | null, replicas: number, leaders: number, out_of_sync: number, bytes: number | null, record_rate: number | null, };
+type Broker = { id: number, is_online: boolean, address: string | null, rack: string | null, volume_used: number | null, replicas: number, leaders: number, out_of_sync: number, damaged: number, repairs: number, bytes: number | null, record_rate: number | null, };
 
 type BrokerBackups = { broker: number, status?: BackupStatus | null, error?: string | null, };
 
@@ -51,7 +51,7 @@ type Group = { name: string, state: string, members: number | null, topics: Arra
 
 type GroupDetail = { kind: string, state: string, lag: number | null, lag_seconds: number | null, is_lag_partial: boolean, is_age_partial: boolean, warnings: Array<string>, members: Array<Member>, partitions: Listing<Offset>, };
 
-type Health = { partitions: number, offline: number, under_replicated: number, is_stale?: boolean, };
+type Health = { partitions: number, offline: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
 
 type InitialTopic = { id: string, last_partition: number, };
 
@@ -65,7 +65,7 @@ type Managed = { cluster: string, namespace: string, };
 
 type Member = { id: string, client: string, host: string, partitions: Array<[string, number]>, };
 
-type Move = { topic: string, index: number, bytes: number | null, bytes_copied: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, };
+type Move = { topic: string, index: number, bytes: number | null, bytes_copied: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, damage: Array<ReplicaDamage>, };
 
 type NewTopic = { name: string, partitions: number | null, replicas: number | null, configs: { [key in string]: string }, };
 
@@ -77,13 +77,15 @@ type Part = { schema_id?: number | string, format?: string, error?: string | nul
 
 type PartInput = { text: string, subject: string | null, message: string | null, };
 
-type Partition = { index: number, bytes: number | null, record_rate: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, };
+type Partition = { index: number, bytes: number | null, record_rate: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, damage: Array<ReplicaDamage>, };
 
 type Produce = { topic: string, partition: number | null, key: PartInput | null, value: PartInput | null, headers: Array<[string, string | null]>, };
 
 type ProducePreview = { partition: number, record: KafkaRecord, ignored_subjects: Array<string>, };
 
 type RecordLocation = { topic: string, partition: number, offset: number, };
+
+type ReplicaDamage = { broker: number, is_damaged: boolean, is_lost: boolean, repairs: number, };
 
 type ResendPlan = { letter: RecordLocation, topic: string, partition: number, checksum: number, };
 
@@ -119,7 +121,7 @@ type SubjectSummary = { name: string, latest: VersionSummary | null, };
 
 type Tenant = { name: string, usage: Array<Usage>, };
 
-type Topic = { name: string, is_internal: boolean, replication_factor: number | null, records: number | null, bytes: number | null, record_rate: number | null, byte_rate: number | null, partitions: number, offline: number, under_replicated: number, is_stale?: boolean, };
+type Topic = { name: string, is_internal: boolean, replication_factor: number | null, records: number | null, bytes: number | null, record_rate: number | null, byte_rate: number | null, partitions: number, offline: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
 
 type TopicOutcome = { topic: string, } | { yaml: string, unvalidated: string | null, };
 

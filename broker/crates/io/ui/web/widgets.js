@@ -104,8 +104,10 @@ export function bar(fraction, tone) {
 }
 
 /** @param {Health} health */
-export function healthBadge({ offline, under_replicated, is_stale }) {
+export function healthBadge({ offline, under_replicated, damaged, lost, is_stale }) {
   if (offline) return badge("bad", count(offline, "offline partition"));
+  if (lost) return badge("bad", `${count(lost, "partition")} with lost records`);
+  if (damaged) return badge("warning", count(damaged, "damaged partition"));
   if (is_stale && !under_replicated) return badge("neutral", "Unknown");
   if (!under_replicated) return badge("good", "Healthy");
   return badge("warning", count(under_replicated, "under-replicated partition"));

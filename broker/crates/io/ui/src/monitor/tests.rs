@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::snapshot::{Group, Partition, Topic};
+use crate::snapshot::{Group, Partition, ReplicaDamage, Topic};
 use crate::summary;
 
 async fn show(monitor: &Monitor, snapshot: &Snapshot) -> Value {
@@ -82,9 +82,27 @@ async fn offline_broker_keeps_rack_and_unknown_values_are_null() {
     let shown = poll(2, &[cluster(0, 10), degraded]).await;
     assert_eq!(shown["brokers"][0]["rack"], "a");
     assert_eq!(shown["brokers"][0]["is_online"], false);
-    assert_eq!(shown["health"], json!({"partitions": 1, "offline": 1, "under_replicated": 1}));
+    let health =
+        json!({"partitions": 1, "offline": 1, "under_replicated": 1, "damaged": 0, "lost": 0});
+    assert_eq!(shown["health"], health);
     for path in ["/brokers/0/address", "/topics/0/bytes", "/topics/0/records", "/groups/0/lag"] {
         assert_eq!(shown.pointer(path), Some(&Value::Null), "{path}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn counts_damage_by_topic_and_broker() {
+    let mut damaged = cluster(0, 10);
+    let damage = ReplicaDamage { broker: 1, is_damaged: true, is_lost: true, repairs: 2 };
+    damaged.partition_mut("t", 0).unwrap().damage.push(damage);
+    let shown = poll(2, &[damaged]).await;
+    for (path, count) in [
+        ("/health/lost", 1),
+        ("/topics/0/damaged", 1),
+        ("/brokers/0/damaged", 1),
+        ("/brokers/0/repairs", 2),
+    ] {
+        assert_eq!(shown.pointer(path), Some(&json!(count)), "{path}");
     }
 }
 

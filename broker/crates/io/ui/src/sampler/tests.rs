@@ -7,6 +7,7 @@ use barnabas_client::cluster::ClientConfig;
 use barnabas_runtime::machine;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
+use barnabas_wire::api::describe_log_dirs::DamagedOffsets;
 use barnabas_wire::api::list_groups::ListedGroup;
 use barnabas_wire::api::metadata::MetadataResponseBroker;
 use barnabas_wire::api::{ApiVersionsResponse, ListGroupsResponse, OffsetFetchResponse};
@@ -84,4 +85,17 @@ async fn reports_quorum_from_host_without_repeating_denied_requests() {
     sampler.forget_denial("g");
     Box::pin(sampler.sample(&client, None)).await.unwrap();
     assert_eq!(*denials.0.lock().unwrap(), [ApiKey::OffsetFetch; 2]);
+}
+
+#[test]
+fn keeps_only_replicas_with_damage_or_repairs() {
+    let of = |is_lost: Option<bool>, repairs| {
+        let ranges = is_lost.map(|is_lost| DamagedOffsets { is_lost, ..Default::default() });
+        let ranges = ranges.into_iter().collect();
+        let replica = DescribeLogDirsPartition { damage: ranges, repairs, ..Default::default() };
+        damage(1, &replica).map(|it| (it.is_damaged, it.is_lost, it.repairs))
+    };
+    assert_eq!([of(None, 0), of(None, 2)], [None, Some((false, false, 2))]);
+    assert_eq!(of(Some(false), 0), Some((true, false, 0)));
+    assert_eq!(of(Some(true), 0), Some((true, true, 0)));
 }

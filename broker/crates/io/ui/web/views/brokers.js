@@ -18,6 +18,8 @@ const ADDRESS = {
 /** @type {import("../table.js").Column<Broker>} */
 const VOLUME = { title: "Volume used", value: (it) => it.volume_used, format: percent };
 /** @type {import("../table.js").Column<Broker>} */
+const REPAIRS = { title: "Repaired segments", value: (it) => it.repairs, format: integer };
+/** @type {import("../table.js").Column<Broker>} */
 const CONFIGS = {
   title: "Configuration",
   cell: ({ id }) => el("a", `Broker ${id}`, { href: href("brokers", String(id)) }),
@@ -36,6 +38,7 @@ export const brokersView = (cluster) => [
     { title: "Rack", value: (it) => rackOf(cluster, it) || UNKNOWN },
     ...LOADS.map((load) => ({ ...load, value: (/** @type {Broker} */ it) => it[load.field] })),
     ...cluster.scope.describes_cluster ? [VOLUME] : [],
+    ...cluster.brokers.some((it) => it.repairs) ? [REPAIRS] : [],
     ...cluster.scope.describes_configs ? [CONFIGS] : [],
   ])),
   gaps(cluster, "sizes"),
@@ -76,8 +79,9 @@ const rackOf = (cluster, { id, rack }) =>
   rack ?? cluster.status?.nodes?.find((node) => node.id === id)?.rack ?? "";
 
 /** @param {Broker} broker */
-function status({ is_online, out_of_sync }) {
+function status({ is_online, out_of_sync, damaged }) {
   if (!is_online) return badge("bad", "Offline");
+  if (damaged) return badge("warning", count(damaged, "damaged replica"));
   if (out_of_sync) return badge("warning", `${integer(out_of_sync)} out of sync`);
   return badge("good", "Online");
 }

@@ -56,7 +56,8 @@ export function overview(cluster) {
 function verdict(cluster) {
   const { health, problems } = cluster;
   if (problems.length) return badge("bad", "Unhealthy");
-  const isUnknown = cluster.gaps.quorum && !health.offline && !health.under_replicated;
+  const hasProblem = health.offline || health.under_replicated || health.damaged;
+  const isUnknown = cluster.gaps.quorum && !hasProblem;
   return isUnknown ? badge("neutral", "Partly checked") : healthBadge(health);
 }
 

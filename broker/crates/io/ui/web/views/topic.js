@@ -90,10 +90,14 @@ function partitionsTab(topic) {
 }
 
 /** @param {Partition} partition @param {number} id */
-function replica({ isr, adding, removing }, id) {
+function replica({ isr, adding, removing, damage }, id) {
+  const found = damage.find((it) => it.broker === id);
+  if (found?.is_lost) return chip("bad", `${id} lost records`);
+  if (found?.is_damaged) return chip("warning", `${id} damaged`);
   if (adding.includes(id)) return chip("accent", `${id} adding`);
   if (!isr.includes(id)) return chip("warning", `${id} out of sync`);
-  return chip("neutral", removing.includes(id) ? `${id} removing` : String(id));
+  if (removing.includes(id)) return chip("neutral", `${id} removing`);
+  return chip("neutral", found ? `${id} repaired` : String(id));
 }
 
 /** @param {string} name @param {Cluster} cluster */

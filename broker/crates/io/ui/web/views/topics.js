@@ -16,7 +16,7 @@ export const TOPIC_COLUMNS = {
   name: { title: "Topic", value: (it) => it.name, cell: (it) => link("topics", it.name) },
   status: {
     title: "Status",
-    value: (it) => it.offline ? 0 : it.under_replicated ? 1 : 2,
+    value: (it) => it.offline || it.lost ? 0 : it.under_replicated || it.damaged ? 1 : 2,
     cell: healthBadge,
   },
   trend: { title: "Trend", cell: (it) => sparkline(series("produced", it.name), "accent") },
