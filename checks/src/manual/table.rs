@@ -269,7 +269,14 @@ const OPERATIONS: Section = &[
             ("kafka-reassign-partitions.sh", RunBy(Kubernetes)),
         ],
     ),
-    ("docs/operations/storage.md", &[("delete pvc", RunBy(Kubernetes))]),
+    (
+        "docs/operations/storage.md",
+        &[
+            ("partition verify", Skipped("its output needs a damaged replica")),
+            ("partition skip-lost", Skipped("it needs lost records, and a terminal")),
+            ("delete pvc", RunBy(Kubernetes)),
+        ],
+    ),
     (
         "docs/operations/upgrade.md",
         &[
