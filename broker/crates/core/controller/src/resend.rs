@@ -5,6 +5,8 @@
 //! the client gets "already exists" for the topic that it just created. This module converts errors
 //! that are explained by a successful first attempt into success.
 
+use std::time::Duration;
+
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{PartitionImage, TopicImage};
 use barnabas_wire::ErrorCode;
@@ -20,6 +22,22 @@ use barnabas_wire::api::delete_topics::{DeleteTopicsRequest, DeleteTopicsRespons
 
 use crate::request::{Request, Response};
 use crate::{acl_filter, matching_acl};
+
+/// A deletion is retried at least this long, which outlasts a controller election.
+const DELETION_TIMEOUT_MIN: Duration = Duration::from_secs(5);
+
+/// How long to retry a request, at most `limit`. A deletion ends at its client's timeout, after
+/// which the client may create a topic of the same name.
+#[must_use]
+pub fn retry_timeout(request: &Request, limit: Duration) -> Duration {
+    match request {
+        Request::DeleteTopics(request) if request.timeout_ms > 0 => {
+            let timeout = Duration::from_millis(request.timeout_ms.unsigned_abs().into());
+            limit.min(timeout.max(DELETION_TIMEOUT_MIN))
+        }
+        _ => limit,
+    }
+}
 
 /// Makes a request safe to retry. Deletions are rewritten to use topic ids, so that a retry cannot
 /// delete a new topic with the same name.

@@ -40,7 +40,7 @@ pub(super) async fn forward<R: Retryable>(
         _ => return handle(ctx, request).await,
     };
     let limit = cluster.controller_dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT);
-    let deadline = Instant::now() + limit.max(request.min_timeout());
+    let deadline = Instant::now() + request.timeout(limit);
     let before = cluster.image.load_full();
     let mut sent = request.clone();
     // Whether an earlier attempt may have been applied.
@@ -82,7 +82,7 @@ struct WrappedRequest {
 }
 
 impl WrappedRequest {
-    /// Encodes in the client's version, which determines the response. Only a retry may need a
+    /// Encodes in the client's version, which determines the response. Only a deletion may need a
     /// newer version.
     fn new<R: Request>(ctx: &RequestContext, request: &R) -> Result<Self, EncodeError> {
         let encode = |version| {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use barnabas_controller::TypedRequest;
+use barnabas_controller::{Request, TypedRequest};
 use barnabas_quorum::QuorumView;
 use barnabas_wire::ErrorCode;
 
@@ -46,6 +46,24 @@ impl UserController<'_> {
     ) -> Result<Q::Response, ControllerUnavailable> {
         let request = typed.into();
         let change = audit::describe(&request);
+        self.send::<Q>(request, change).await
+    }
+
+    /// Like [`Self::call`], but the audit log describes `audited`.
+    pub(super) async fn call_audited_as<Q: TypedRequest>(
+        &self,
+        typed: Q,
+        audited: Q,
+    ) -> Result<Q::Response, ControllerUnavailable> {
+        let change = audit::describe(&audited.into());
+        self.send::<Q>(typed.into(), change).await
+    }
+
+    async fn send<Q: TypedRequest>(
+        &self,
+        request: Request,
+        change: Option<String>,
+    ) -> Result<Q::Response, ControllerUnavailable> {
         let response = self.handle.send(request).await.inspect_err(|_| self.missed.set())?;
         if let Some(change) = change {
             self.audit.changed(self.context, &change, &audit::errors(&response));

@@ -94,7 +94,7 @@ impl ClusterController {
     }
 
     async fn send_to_active(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        let deadline = Instant::now() + self.limit;
+        let deadline = Instant::now() + resend::retry_timeout(&request, self.limit);
         let mut leadership = self.leadership.clone();
         let before = self.image.load_full();
         // Whether an earlier attempt may have been applied.

@@ -1,6 +1,7 @@
 //! The data path as clients see it: produce, fetch, offsets, over real sockets and files.
 
 mod compaction;
+mod deletion;
 mod fetch;
 mod metrics;
 mod offsets;

@@ -19,9 +19,9 @@ use crate::controller_link::add_voter_wait;
 
 /// A forwardable request. Requests for the controller core delegate to [`resend`].
 pub(in crate::api) trait Retryable: Request + Clone {
-    /// The minimum response timeout, for requests that the controller may delay.
-    fn min_timeout(&self) -> Duration {
-        Duration::ZERO
+    /// How long to wait for a response, given the node's usual `limit`.
+    fn timeout(&self, limit: Duration) -> Duration {
+        limit
     }
 
     /// Makes the request safe to retry. `before` is the metadata at the first attempt.
@@ -37,8 +37,8 @@ pub(in crate::api) trait Retryable: Request + Clone {
 
 // Handled by the quorum.
 impl Retryable for AddRaftVoterRequest {
-    fn min_timeout(&self) -> Duration {
-        add_voter_wait(self)
+    fn timeout(&self, limit: Duration) -> Duration {
+        limit.max(add_voter_wait(self))
     }
 }
 impl Retryable for DescribeQuorumRequest {}
@@ -52,8 +52,13 @@ impl Retryable for RenewDelegationTokenRequest {}
 macro_rules! decided_by_controller {
     ($($request:ident)*) => {$(
         impl Retryable for $request {
+            fn timeout(&self, limit: Duration) -> Duration {
+                resend::retry_timeout(&self.clone().into(), limit)
+            }
+
             fn for_retry(self, before: &Image) -> Self {
-                Self::from_request(resend::prepare_retry(self.clone().into(), before)).unwrap_or(self)
+                let retry = resend::prepare_retry(self.clone().into(), before);
+                Self::from_request(retry).unwrap_or(self)
             }
 
             fn settle(
@@ -96,7 +101,7 @@ mod tests {
     fn add_raft_voter_wait_exceeds_request_timeout() {
         let request =
             |timeout_ms| AddRaftVoterRequest { timeout_ms, ..AddRaftVoterRequest::default() };
-        assert!(request(90_000).min_timeout() > Duration::from_secs(90));
-        assert_eq!(request(-1).min_timeout(), request(0).min_timeout());
+        assert!(request(90_000).timeout(Duration::ZERO) > Duration::from_secs(90));
+        assert_eq!(request(-1).timeout(Duration::ZERO), request(0).timeout(Duration::ZERO));
     }
 }

@@ -1,10 +1,15 @@
 //! DeleteTopics.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
 use barnabas_metadata::Image;
+use barnabas_net::ListenerRole;
 use barnabas_wire::api::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
 };
 use barnabas_wire::{ErrorCode, Uuid};
+use tokio::time::Instant;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
@@ -15,6 +20,10 @@ use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 5;
+/// From this version on, a request can identify topics by id.
+const TOPIC_IDS_SINCE: i16 = 6;
+/// No client has abandoned its request yet this soon after sending it.
+const RESEND_WITHIN: Duration = Duration::from_secs(1);
 
 /// Forwards to the controller, except for the Schema Registry's topic.
 pub(crate) async fn handle(
@@ -22,11 +31,79 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     mut request: DeleteTopicsRequest,
 ) -> DeleteTopicsResponse {
-    let rejected = take_registry_topic(ctx, &cluster.image.load_full(), &mut request);
-    let forwarded = forward(ctx, request, |ctx, it| Box::pin(delete(&ctx.node().cluster, ctx, it)));
-    let mut response = forwarded.await;
+    let (image, arrived) = (cluster.image.load_full(), Instant::now());
+    let rejected = take_registry_topic(ctx, &image, &mut request);
+    let (names, timeout_ms) = (resolve_names(ctx, &image, &mut request), request.timeout_ms);
+    let mut response = send(ctx, request).await;
+    let mut again = Vec::new();
+    response.responses.retain_mut(|result| {
+        let failed = names.get(&result.topic_id).filter(|_| result.error_code != ErrorCode::NONE);
+        let Some(name) = failed else { return true };
+        // This broker's metadata may be stale, or the id may have needed a stricter version.
+        let is_unknown = result.error_code == ErrorCode::UNKNOWN_TOPIC_ID;
+        let is_throttled = result.error_code == ErrorCode::THROTTLING_QUOTA_EXCEEDED;
+        let needs_name = is_unknown || (is_throttled && ctx.version < THROTTLED_SINCE);
+        if needs_name && arrived.elapsed() < RESEND_WITHIN {
+            again.push(name.clone());
+            return false;
+        }
+        (result.name, result.topic_id) = (Some(name.clone()), Uuid::ZERO);
+        if is_unknown {
+            result.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+            result.error_message = Some(format!("topic {name} was already deleted"));
+        }
+        true
+    });
+    if !again.is_empty() {
+        let mut request =
+            DeleteTopicsRequest { topics: Vec::new(), topic_names: again, timeout_ms };
+        if ctx.version >= TOPIC_IDS_SINCE {
+            request.topics.extend(request.topic_names.drain(..).map(by_name));
+        }
+        let DeleteTopicsResponse { throttle_time_ms, responses } = send(ctx, request).await;
+        response.throttle_time_ms = response.throttle_time_ms.max(throttle_time_ms);
+        response.responses.extend(responses);
+    }
     response.responses.extend(rejected);
     response
+}
+
+async fn send(ctx: &RequestContext, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
+    forward(ctx, request, |ctx, it| Box::pin(delete(&ctx.node().cluster, ctx, it))).await
+}
+
+fn by_name(name: String) -> DeleteTopicState {
+    DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO }
+}
+
+/// Replaces names with the current topic ids, so that a request that reaches the controller late
+/// cannot delete a new topic of the same name. Returns the replaced names.
+fn resolve_names(
+    ctx: &RequestContext,
+    image: &Image,
+    request: &mut DeleteTopicsRequest,
+) -> BTreeMap<Uuid, String> {
+    let mut names = BTreeMap::new();
+    if ctx.connection.role != ListenerRole::Broker {
+        return names;
+    }
+    let all = ctx.allows_unaudited(Operation::Delete, Resource::Cluster);
+    let requested_ids: BTreeSet<Uuid> = request.topics.iter().map(|it| it.topic_id).collect();
+    let mut topics = request.topics.clone();
+    topics.extend(request.topic_names.iter().cloned().map(by_name));
+    for topic in topics.iter_mut().filter(|topic| topic.topic_id.is_zero()) {
+        if let Some(found) = topic.name.as_deref().and_then(|name| image.topics.by_name(name))
+            && !requested_ids.contains(&found.id)
+            && (all || ctx.allows_unaudited(Operation::Delete, Resource::Topic(&found.name)))
+        {
+            names.insert(found.id, found.name.to_string());
+            *topic = DeleteTopicState { name: None, topic_id: found.id };
+        }
+    }
+    if !names.is_empty() {
+        (request.topics, request.topic_names) = (topics, Vec::new());
+    }
+    names
 }
 
 /// Removes the Schema Registry's topic from the request, and returns its errors.
@@ -37,7 +114,7 @@ fn take_registry_topic(
 ) -> Vec<DeletableTopicResult> {
     let is_owned = |name: &str| ctx.node().is_owned_by_registry(name);
     let names = request.topic_names.extract_if(.., |name| is_owned(name.as_str()));
-    let names = names.map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
+    let names = names.map(by_name);
     let topics = request.topics.extract_if(.., |topic| {
         let by_id = image.topics.by_id(topic.topic_id).map(|found| &*found.name);
         by_id.is_some_and(is_owned) || topic.name.as_deref().is_some_and(is_owned)
@@ -58,10 +135,7 @@ async fn delete(
 ) -> DeleteTopicsResponse {
     let image = cluster.image.load_full();
     // Versions up to 5 carry names; later versions carry names or ids.
-    let names = request
-        .topic_names
-        .into_iter()
-        .map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
+    let names = request.topic_names.into_iter().map(by_name);
     let (mut accepted, mut responses) = (Vec::new(), Vec::new());
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     let all = ctx.allows_unaudited(Operation::Delete, Resource::Cluster);
@@ -86,7 +160,11 @@ async fn delete(
             topic_names: Vec::new(),
             timeout_ms: request.timeout_ms,
         };
-        match ctx.controller().call(request).await {
+        let mut audited = request.clone();
+        for topic in audited.topics.iter_mut().filter(|topic| topic.name.is_none()) {
+            topic.name = image.topics.by_id(topic.topic_id).map(|found| found.name.to_string());
+        }
+        match ctx.controller().call_audited_as(request, audited).await {
             Ok(response) => responses.extend(response.responses),
             Err(_) => {
                 let rejected = no_controller();
@@ -103,8 +181,8 @@ fn charge(
     image: &Image,
     topic: &DeleteTopicState,
 ) -> Result<(), ResourceError> {
-    let by_name = topic.name.as_ref().and_then(|name| image.topics.by_name(name));
-    let found = by_name.or_else(|| image.topics.by_id(topic.topic_id));
+    let named = topic.name.as_ref().and_then(|name| image.topics.by_name(name));
+    let found = named.or_else(|| image.topics.by_id(topic.topic_id));
     found.map_or(Ok(()), |found| mutations.charge(&found.name, found.partitions.len()))
 }
 
