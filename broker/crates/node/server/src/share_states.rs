@@ -9,8 +9,8 @@ mod group;
 mod requests;
 
 pub(crate) use ends::ends;
-pub(crate) use group::initialize_group;
-pub(crate) use requests::{StateSummary, delete, summaries, summaries_of};
+pub(crate) use group::{delete, initialize_group};
+pub(crate) use requests::{StateSummary, summaries, summaries_of};
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -46,6 +46,9 @@ pub struct ShareStateSummary {
     pub start_offset: i64,
     /// The number of complete records from the start offset on, or -1 if unknown.
     pub delivery_complete_count: i32,
+    /// The log offset after the state's last snapshot, or 0 without state. Unlike the state epoch,
+    /// it does not restart when a group is deleted and created again.
+    pub revision: i64,
 }
 
 impl Coordinator {
@@ -175,13 +178,15 @@ impl Coordinator {
             leader_epoch: 0,
             start_offset: -1,
             delivery_complete_count: NONE,
+            revision: 0,
         };
-        self.states.get(key).map_or(uninitialized, |StoredPartition { latest, .. }| {
+        self.states.get(key).map_or(uninitialized, |state @ StoredPartition { latest, .. }| {
             ShareStateSummary {
                 state_epoch: latest.state_epoch,
                 leader_epoch: latest.leader_epoch,
                 start_offset: latest.start_offset,
                 delivery_complete_count: latest.delivery_complete_count,
+                revision: state.snapshot_offset + 1,
             }
         })
     }
@@ -190,10 +195,17 @@ impl Coordinator {
     ///
     /// # Errors
     ///
-    /// Does not fail in practice, since a tombstone is smaller than the record that it removes.
-    pub fn delete(&mut self, key: &ShareKey, records: &mut Vec<Record>) -> Result<(), StateError> {
-        if !self.states.contains_key(key) {
-            return Ok(());
+    /// Fails with `FencedStateEpoch` if the state is newer than `revision`, unless that is -1.
+    pub fn delete(
+        &mut self,
+        key: &ShareKey,
+        revision: i64,
+        records: &mut Vec<Record>,
+    ) -> Result<(), StateError> {
+        let Some(state) = self.states.get(key) else { return Ok(()) };
+        let is_unappended = || self.unappended_snapshots.iter().any(|(_, it)| it == key);
+        if revision >= 0 && (state.snapshot_offset >= revision || is_unappended()) {
+            return Err(StateError::FencedStateEpoch);
         }
         self.emit(key, StateRecord::Removed, records)
     }

@@ -99,12 +99,33 @@ fn fences_stale_leader_and_state_epochs() {
 }
 
 #[test]
+fn late_deletion_spares_state_of_recreated_group() {
+    let mut log = Log::started(Config::default());
+    let delete = |log: &mut Log, revision| {
+        log.execute(|core, records| core.delete(&key(0), revision, records))
+    };
+    let old = log.core.summary(&key(0)).revision;
+    assert_eq!(delete(&mut log, old), Ok(()));
+    let absent = log.core.summary(&key(0)).revision;
+    // The new group starts with the same epoch.
+    log.execute(|core, records| core.initialize(&key(0), 1, 5, NOW_MS, records)).unwrap();
+    let new = log.core.summary(&key(0)).revision;
+    log.reload(0);
+    for late in [old, absent] {
+        assert_eq!(delete(&mut log, late), Err(StateError::FencedStateEpoch));
+    }
+    assert_eq!(log.core.summary(&key(0)).start_offset, 5);
+    assert_eq!(delete(&mut log, new), Ok(()));
+    assert_eq!(log.read(2), Err(StateError::Uninitialized));
+}
+
+#[test]
 fn rejects_access_before_initialization() {
     let mut log = Log::new(Config::default());
     assert_eq!(log.write(update(0, Vec::new())), Err(StateError::Uninitialized));
     assert_eq!(log.read(0), Err(StateError::Uninitialized));
     assert_eq!(log.core.summary(&key(0)).start_offset, -1);
-    assert_eq!(log.execute(|core, records| core.delete(&key(0), records)), Ok(()));
+    assert_eq!(log.execute(|core, records| core.delete(&key(0), -1, records)), Ok(()));
     assert!(log.records.is_empty());
 }
 
@@ -119,7 +140,7 @@ fn snapshots_make_earlier_records_redundant() {
     let expected = log.read(2);
     log.reload(below);
     assert_eq!(log.read(2), expected);
-    log.execute(|core, records| core.delete(&key(0), records)).unwrap();
+    log.execute(|core, records| core.delete(&key(0), -1, records)).unwrap();
     assert_eq!(log.core.redundant_below(), i64::try_from(log.records.len()).unwrap());
 }
 

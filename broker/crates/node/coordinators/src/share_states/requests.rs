@@ -123,9 +123,10 @@ impl ShareCoordinator {
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
         let results =
-            for_each_partition(&group, topics, |key: ShareKey, _: PartitionData| async move {
-                let changed =
-                    self.change(image, &key, |core, _, records| core.delete(&key, records));
+            for_each_partition(&group, topics, |key: ShareKey, data: PartitionData| async move {
+                let changed = self.change(image, &key, |core, _, records| {
+                    core.delete(&key, data.revision, records)
+                });
                 let (error_code, error_message) = outcome(changed.await);
                 PartitionResult { partition: key.partition, error_code, error_message }
             });
@@ -156,6 +157,7 @@ impl ShareCoordinator {
                         leader_epoch: summary.leader_epoch,
                         start_offset: summary.start_offset,
                         delivery_complete_count: summary.delivery_complete_count,
+                        revision: summary.revision,
                         ..PartitionResult::default()
                     },
                     Err((error_code, error_message)) => PartitionResult {

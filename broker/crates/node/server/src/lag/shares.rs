@@ -149,7 +149,12 @@ mod tests {
         let summary = |partition_id: i32| {
             let (start_offset, delivery_complete_count) =
                 *summaries.get(usize::try_from(partition_id).unwrap())?;
-            Some(StateSummary { start_offset, leader_epoch: 0, delivery_complete_count })
+            Some(StateSummary {
+                start_offset,
+                leader_epoch: 0,
+                delivery_complete_count,
+                revision: 1,
+            })
         };
         let offsets = offsets(&BTreeSet::from([0, 1]), summary)?;
         Some(offsets.iter().map(|it| (it.partition, it.offset)).collect())

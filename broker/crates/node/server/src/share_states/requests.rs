@@ -24,6 +24,8 @@ pub(crate) struct StateSummary {
     pub leader_epoch: i32,
     /// Completed records from the start offset on; -1 if unknown.
     pub delivery_complete_count: i32,
+    /// Identifies the state for its deletion; -1 if the coordinator does not report it.
+    pub revision: i64,
 }
 
 /// Initializes or resets the state of partitions (InitializeShareGroupState).
@@ -58,11 +60,15 @@ pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates
     fan_out.send::<InitializeShareGroupStateRequest, ()>().await
 }
 
-/// Deletes the state of partitions (DeleteShareGroupState).
-pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) -> Results<()> {
-    let build = |topics: BTreeMap<Uuid, Vec<(i32, ())>>| {
+/// Deletes the state of partitions, unless it is newer than their revision (DeleteShareGroupState).
+pub(super) async fn delete(
+    node: &Node,
+    group: &str,
+    revisions: BTreeMap<Partition, i64>,
+) -> Results<()> {
+    let build = |topics: BTreeMap<Uuid, Vec<(i32, i64)>>| {
         use delete_share_group_state::{DeleteStateData, PartitionData};
-        let data = |(partition, ())| PartitionData { partition };
+        let data = |(partition, revision)| PartitionData { partition, revision };
         let topics = topics.into_iter().map(|(topic_id, partitions)| DeleteStateData {
             topic_id,
             partitions: partitions.into_iter().map(data).collect(),
@@ -78,7 +84,7 @@ pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) ->
         });
         results.collect()
     };
-    let fan_out = FanOut { node, group, pending: pending_partitions(partitions), build, read };
+    let fan_out = FanOut { node, group, pending: revisions, build, read };
     fan_out.send::<DeleteShareGroupStateRequest, ()>().await
 }
 
@@ -134,6 +140,7 @@ fn summaries_in(response: ReadShareGroupStateSummaryResponse) -> ResponseEntries
                 start_offset: it.start_offset,
                 leader_epoch: it.leader_epoch,
                 delivery_complete_count: it.delivery_complete_count,
+                revision: it.revision,
             };
             ((topic.topic_id, it.partition), outcome(it.error_code, summary))
         };

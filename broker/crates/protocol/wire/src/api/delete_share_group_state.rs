@@ -23,6 +23,9 @@ pub struct DeleteStateData {
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 pub struct PartitionData {
     pub partition: i32,
+    /// The revision from ReadShareGroupStateSummary. A later one is not deleted. -1 deletes any.
+    #[field(versions = "0+", tag = 20_000, default = -1, ignorable)]
+    pub revision: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]

@@ -50,4 +50,7 @@ pub struct PartitionResult {
     pub start_offset: i64,
     #[field(versions = "1+", default = -1, ignorable)]
     pub delivery_complete_count: i32,
+    /// Increases whenever the state is initialized, even after a deletion. -1 if not reported.
+    #[field(versions = "0+", tag = 20_000, default = -1, ignorable)]
+    pub revision: i64,
 }

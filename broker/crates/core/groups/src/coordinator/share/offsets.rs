@@ -153,6 +153,13 @@ impl Coordinator {
         Ok((rejections, partitions))
     }
 
+    /// Whether the deletion of `partitions` has begun, and the group has not used them since.
+    #[must_use]
+    pub fn is_deleting_share_state(&self, name: &str, partitions: &Partitions) -> bool {
+        find(&self.groups, name)
+            .is_ok_and(|group| partitions.keys().all(|it| group.states().deleting.contains(it)))
+    }
+
     /// Records that the share coordinator has deleted the state of `topics`.
     ///
     /// # Errors

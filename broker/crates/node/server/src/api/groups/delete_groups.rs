@@ -44,7 +44,7 @@ async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<()
         shard.write(|core, now_ms, output| core.begin_share_deletion(name, now_ms, output));
     let partitions = started.await?.map_err(GroupError::code)?;
     if !partitions.is_empty() {
-        let deleted = share_states::delete(node, name, &partitions).await;
+        let deleted = share_states::delete(node, &shard, name, &partitions).await;
         deleted.into_values().collect::<Result<(), ErrorCode>>().map_err(|code| {
             let message = "the share coordinator did not delete the group's state: retry";
             Failure(code, Some(message.to_owned()))

@@ -57,7 +57,7 @@ async fn delete(
     let name = &request.group_id;
     let mut outcomes = BTreeMap::<Uuid, ErrorCode>::new();
     if !partitions.is_empty() {
-        for ((topic, _), result) in share_states::delete(node, name, &partitions).await {
+        for ((topic, _), result) in share_states::delete(node, &shard, name, &partitions).await {
             let outcome = outcomes.entry(topic).or_insert(ErrorCode::NONE);
             *outcome = result.err().unwrap_or(*outcome);
         }

@@ -156,7 +156,8 @@ fn respond(
         start_offset: i64::from(UNKNOWN),
         ..DescribeShareGroupOffsetsResponsePartition::default()
     };
-    let Ok(StateSummary { start_offset, leader_epoch, delivery_complete_count }) = summary else {
+    let Ok(StateSummary { start_offset, leader_epoch, delivery_complete_count, .. }) = summary
+    else {
         return unknown;
     };
     let known =
@@ -181,7 +182,12 @@ mod tests {
 
     #[test]
     fn lag_excludes_completed_records() {
-        let summary = StateSummary { start_offset: 5, leader_epoch: 2, delivery_complete_count: 3 };
+        let summary = StateSummary {
+            start_offset: 5,
+            leader_epoch: 2,
+            delivery_complete_count: 3,
+            revision: 1,
+        };
         let described = respond(1, Ok(summary), Some(Ok(10)));
         assert_eq!((described.start_offset, described.leader_epoch, described.lag), (5, 2, 2));
         assert_eq!(respond(1, Ok(summary), None).lag, -1);

@@ -20,6 +20,8 @@ use super::peers::{self, Received};
 
 /// The end offset of every partition.
 pub(super) const END: i64 = 10;
+/// The revision of every state, which a deletion must name.
+const REVISION: i64 = 7;
 const SERVED: [ApiKey; 4] = [
     ApiKey::InitializeShareGroupState,
     ApiKey::DeleteShareGroupState,
@@ -80,6 +82,7 @@ fn delete(
     for topic in request.topics {
         let topic_id = topic.topic_id;
         let partitions = topic.partitions.into_iter().map(|data| {
+            assert_eq!(data.revision, REVISION);
             states.remove(&(topic_id, data.partition));
             PartitionResult { partition: data.partition, ..PartitionResult::default() }
         });
@@ -99,6 +102,7 @@ fn summary(
             partition: data.partition,
             start_offset: states.get(&(topic_id, data.partition)).copied().unwrap_or(-1),
             delivery_complete_count: 1,
+            revision: REVISION,
             ..PartitionResult::default()
         });
         ReadStateSummaryResult { topic_id, partitions: partitions.collect() }
