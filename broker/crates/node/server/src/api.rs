@@ -12,6 +12,7 @@ mod configs;
 mod context;
 mod data;
 mod dispatch;
+mod early_batches;
 mod envelope;
 mod forward;
 mod groups;

@@ -10,6 +10,7 @@ use barnabas_net::{BusyTime, ConnectionContext, ConnectionRejection, ListenerRol
 use barnabas_runtime::cpu::Unavailable;
 use barnabas_wire::{ApiKey, RequestHeader};
 
+use super::early_batches::EarlyBatches;
 use super::user_controller::{NotControllerFlag, UserController};
 use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, Usage};
 use crate::audit::AuditContext;
@@ -26,6 +27,7 @@ const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 pub(super) struct ConnectionState {
     quotas: QuotaHandles,
     fetches: ConnectionFetches,
+    early_batches: EarlyBatches,
     has_unacknowledged_records: AtomicBool,
     rejects_produce: AtomicBool,
     rejected_bytes: AtomicUsize,
@@ -246,6 +248,10 @@ impl RequestContext {
 
     pub(super) fn recallable_client(&self) -> Option<&Client> {
         self.state.recallable_client().map(Arc::as_ref)
+    }
+
+    pub(super) fn early_batches(&self) -> &EarlyBatches {
+        &self.state.early_batches
     }
 
     pub(super) fn fetch_state(&self) -> &ConnectionFetches {

@@ -33,6 +33,7 @@ use self::validation::{BatchValidation, INLINE_COST_MAX, Verdict};
 use super::new_leader::{self, has_followers};
 use super::wait_limit::wait_limit_ms;
 use crate::access::{Operation, Resource};
+use crate::api::early_batches::RequestedTopic;
 use crate::api::{Reply, RequestContext};
 use crate::node::Node;
 
@@ -251,6 +252,7 @@ impl<'a> Appends<'a> {
         topics: Vec<TopicProduceData>,
         rejected: Option<ErrorCode>,
     ) -> PendingResponse {
+        self.ctx.early_batches().expire(self.ctx.received_ms);
         let partitions: usize = topics.iter().map(|topic| topic.partition_data.len()).sum();
         let append = || {
             let topics = topics.into_iter().enumerate();
@@ -269,12 +271,20 @@ impl<'a> Appends<'a> {
         let TopicProduceData { name, topic_id, partition_data } = topic;
         let image = self.node.cluster.image.load();
         let found = rejected.map_or_else(|| self.find(&image, &name, topic_id), Err);
+        let (requested, ctx) = ((name.as_str(), topic_id), self.ctx);
         let partition_responses = partition_data
             .into_iter()
             .enumerate()
             .map(|(partition, data)| match found {
                 Ok(id) => {
-                    self.partition(&image, id, data, Position { topic: topic_index, partition })
+                    let position = Position { topic: topic_index, partition };
+                    self.partition(&image, id, requested, data, position)
+                }
+                Err(
+                    code @ (ErrorCode::UNKNOWN_TOPIC_ID | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                ) => {
+                    ctx.early_batches().rejected(requested, &data, ctx.received_ms);
+                    failed(data.index, code)
                 }
                 Err(code) => failed(data.index, code),
             })
@@ -311,6 +321,7 @@ impl<'a> Appends<'a> {
         &mut self,
         image: &Image,
         topic: Uuid,
+        requested: RequestedTopic<'_>,
         data: PartitionProduceData,
         position: Position,
     ) -> PartitionProduceResponse {
@@ -326,8 +337,14 @@ impl<'a> Appends<'a> {
             } else {
                 ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
             };
+            self.ctx.early_batches().rejected(requested, &data, self.ctx.received_ms);
             return failed(index, code);
         };
+        let is_known = |producer_id| replica.log.producer(producer_id).is_some();
+        if self.ctx.early_batches().holds_back(requested, &data, is_known) {
+            let leads = replica.leading_epoch().is_some();
+            return failed(index, if leads { RETRY } else { ErrorCode::NOT_LEADER_OR_FOLLOWER });
+        }
         let records = data.records.unwrap_or_default();
         let mut needs_pool = false;
         if self.inline_cost < INLINE_COST_MAX && !deferred::must_defer(self, &replica, &records) {

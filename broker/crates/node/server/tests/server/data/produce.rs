@@ -3,11 +3,11 @@
 use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_records::{BatchOptions, Batches, Codec, TimestampType};
 use barnabas_wire::api::{FetchRequest, ProduceRequest};
-use barnabas_wire::{ErrorCode, Records};
+use barnabas_wire::{ErrorCode, Records, Uuid};
 use bytes::Bytes;
 
 use super::server::{self, TOPIC_ID, batch, fetch, produce};
-use crate::support::{Broker, Client, requests};
+use crate::support::{Broker, Client, records, requests};
 
 fn plain(server: &Broker, value: &[u8]) -> Bytes {
     batch(BatchOptions::default(), server.now_ms(), &[value])
@@ -74,6 +74,24 @@ async fn deduplicates_retry_and_rejects_sequence_gap() {
     assert_eq!((repeated.error_code, repeated.base_offset), (ErrorCode::NONE, 0));
     let gap = client.produce(0, batch_at(3)).await;
     assert_eq!(gap.error_code, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+}
+
+#[tokio::test]
+async fn batch_cannot_overtake_one_that_preceded_the_replica() {
+    let (server, id) = (server::start(1, &[]).await, Uuid([3; 16]));
+    let send = async |producer, sequence| {
+        let records = batch(requests::idempotent(producer, sequence), server.now_ms(), &[b"x"]);
+        let response = server.call(9, &requests::produce("new", id, 0, records)).await;
+        let partition = &response.responses[0].partition_responses[0];
+        (partition.error_code == ErrorCode::NONE)
+            .then_some(partition.base_offset)
+            .ok_or(partition.error_code)
+    };
+    assert_eq!(send(7, 0).await, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+    server.commit(&records::topic("new", id, 1, &[1])).await;
+    assert_eq!(send(8, 40).await, Ok(0), "the producer of a recreated topic continues");
+    assert_eq!(send(7, 1).await, Err(ErrorCode::NOT_ENOUGH_REPLICAS));
+    assert_eq!([send(7, 0).await, send(7, 1).await], [Ok(1), Ok(2)]);
 }
 
 #[tokio::test]
