@@ -1,5 +1,6 @@
 //! The transactional ids of one `__transaction_state` partition.
 
+mod connections;
 mod idle;
 mod requests;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use barnabas_wire::api::describe_transactions;
 use barnabas_wire::api::list_transactions::{ListTransactionsRequest, TransactionState};
 use bytes::Bytes;
 
+use self::connections::NewestConnection;
 use crate::config::Config;
 use crate::record::{Record, RecordError, decode, tombstone};
 use crate::state::State;
@@ -35,6 +37,8 @@ pub struct Coordinator {
     deadlines: BTreeSet<(i64, Arc<str>)>,
     /// Ids in PrepareCommit or PrepareAbort, whose markers are still pending.
     decided: BTreeSet<Arc<str>>,
+    /// At most one per entry of `transactions`.
+    connections: BTreeMap<Arc<str>, NewestConnection>,
     /// Keys of records that this broker cannot read.
     unreadable: BTreeSet<Bytes>,
     record_max_bytes: usize,
@@ -57,6 +61,7 @@ impl Coordinator {
             transactions: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             decided: BTreeSet::new(),
+            connections: BTreeMap::new(),
             unreadable: BTreeSet::new(),
             record_max_bytes: usize::MAX,
             wall_ahead_ms: 0,
@@ -278,7 +283,10 @@ impl Coordinator {
             self.deadlines.remove(&(deadline_ms, transactional_id.clone()));
         }
         self.decided.remove(&transactional_id);
-        let Some(transaction) = transaction else { return };
+        let Some(transaction) = transaction else {
+            self.connections.remove(&transactional_id);
+            return;
+        };
         if let Some(deadline_ms) = transaction.deadline_ms(expiration_ms) {
             self.deadlines.insert((deadline_ms, transactional_id.clone()));
         }

@@ -24,6 +24,9 @@ pub enum TransactionError {
     /// The transaction's state does not allow this commit or abort.
     #[error("the transaction state does not allow this commit or abort")]
     InvalidTxnState,
+    /// The client has probably abandoned the request. Otherwise it retries.
+    #[error("the producer has used a newer connection")]
+    OlderConnection,
     /// Another process has taken over the transactional id.
     #[error("the producer was fenced by a newer producer with the same transactional id")]
     ProducerFenced,
@@ -37,7 +40,9 @@ impl TransactionError {
     #[must_use]
     pub fn code(self) -> ErrorCode {
         match self {
-            Self::ConcurrentTransactions => ErrorCode::CONCURRENT_TRANSACTIONS,
+            Self::ConcurrentTransactions | Self::OlderConnection => {
+                ErrorCode::CONCURRENT_TRANSACTIONS
+            }
             Self::CoordinatorNotAvailable => ErrorCode::COORDINATOR_NOT_AVAILABLE,
             Self::InvalidProducerIdMapping => ErrorCode::INVALID_PRODUCER_ID_MAPPING,
             Self::InvalidRequest => ErrorCode::INVALID_REQUEST,

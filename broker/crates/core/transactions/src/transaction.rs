@@ -297,7 +297,7 @@ impl Transaction {
         self.value.producer_epoch = 0;
     }
 
-    fn producer(&self) -> Producer {
+    pub(crate) fn producer(&self) -> Producer {
         Producer { id: self.value.producer_id, epoch: self.value.producer_epoch }
     }
 

@@ -102,14 +102,15 @@ impl TransactionCoordinator {
         }
     }
 
-    /// AddPartitionsToTxn, for a transaction that this broker coordinates.
+    /// AddPartitionsToTxn, for a transaction that this broker coordinates. `connection` is the
+    /// number of the producer's connection, or `None` if a broker sent the request (KIP-890).
     pub async fn add_partitions(
         &self,
         image: &Image,
         transaction: AddPartitionsToTxnTransaction,
-        version: TransactionVersion,
+        connection: Option<u64>,
     ) -> AddPartitionsToTxnResult {
-        let missing = self.add_or_find_missing(image, &transaction, version).await;
+        let missing = self.add_or_find_missing(image, &transaction, connection).await;
         let AddPartitionsToTxnTransaction { transactional_id, topics, .. } = transaction;
         let topics = topics.into_iter().map(|topic| {
             let results = topic.partitions.iter().map(|index| {
@@ -132,7 +133,7 @@ impl TransactionCoordinator {
         &self,
         image: &Image,
         transaction: &AddPartitionsToTxnTransaction,
-        version: TransactionVersion,
+        connection: Option<u64>,
     ) -> Result<BTreeSet<TopicPartition>, ErrorCode> {
         let AddPartitionsToTxnTransaction { transactional_id, producer_id, .. } = transaction;
         let producer = Producer { id: *producer_id, epoch: transaction.producer_epoch };
@@ -151,18 +152,18 @@ impl TransactionCoordinator {
                 .query(|core, _| core.missing_partitions(transactional_id, producer, &partitions));
             return missing.await?.map_err(TransactionError::code);
         }
-        let add = || add(&shard, transactional_id.as_str(), producer, &partitions, version);
-        let mut added = add().await;
-        if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
+        let add = || add(&shard, transactional_id.as_str(), producer, &partitions, connection);
+        let mut added = add().await?;
+        if added == Err(TransactionError::ConcurrentTransactions) {
             let mut completion = self.completions.subscribe(transactional_id);
-            added = add().await;
-            if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
+            added = add().await?;
+            if added == Err(TransactionError::ConcurrentTransactions) {
                 // Wait only briefly, because other requests are queued behind this one.
                 completion.wait(self.settings.retry_backoff).await;
-                added = add().await;
+                added = add().await?;
             }
         }
-        added.map(|()| BTreeSet::new())
+        added.map(|()| BTreeSet::new()).map_err(TransactionError::code)
     }
 
     async fn send_to_coordinator(
@@ -180,7 +181,7 @@ impl TransactionCoordinator {
             return rejected(&transaction.topics, ErrorCode::COORDINATOR_NOT_AVAILABLE);
         };
         if leader == self.coordinators.node_id {
-            let outcome = self.add_partitions(image, transaction, TransactionVersion::V2).await;
+            let outcome = self.add_partitions(image, transaction, None).await;
             return errors(outcome);
         }
         let topics = transaction.topics.clone();
@@ -211,12 +212,14 @@ async fn add(
     transactional_id: &str,
     producer: Producer,
     partitions: &[TopicPartition],
-    version: TransactionVersion,
-) -> Result<(), ErrorCode> {
+    connection: Option<u64>,
+) -> Result<Result<(), TransactionError>, ErrorCode> {
+    let version = connection.map_or(TransactionVersion::V2, |_| TransactionVersion::V1);
     let added = shard.write(|core, now_ms, records| {
+        connection.map_or(Ok(()), |it| core.check_connection(transactional_id, producer, it))?;
         core.add_partitions(transactional_id, producer, partitions, version, now_ms, records)
     });
-    added.await?.map_err(TransactionError::code)
+    added.await
 }
 
 /// Maps the coordinator's error to the code for the client.

@@ -1,7 +1,7 @@
 //! Per-request context for handlers.
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -22,9 +22,21 @@ use crate::recalls::Client;
 /// From this version on, AddPartitionsToTxn comes from brokers.
 const ADD_PARTITIONS_BROKERS_SINCE: i16 = 4;
 
+/// Increases with each connection that the process accepts.
+#[derive(Debug)]
+struct ConnectionNumber(u64);
+
+impl Default for ConnectionNumber {
+    fn default() -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Self(NEXT.fetch_add(1, Ordering::Relaxed))
+    }
+}
+
 /// What a connection's requests cache for their successors.
 #[derive(Debug, Default)]
 pub(super) struct ConnectionState {
+    number: ConnectionNumber,
     quotas: QuotaHandles,
     fetches: ConnectionFetches,
     early_batches: EarlyBatches,
@@ -139,6 +151,11 @@ impl RequestContext {
     /// Returns the node, for dispatch and forwarding. Handlers get their components as arguments.
     pub(super) fn node(&self) -> &Arc<Node> {
         &self.node
+    }
+
+    /// A number that is higher for connections that were opened later.
+    pub(super) fn connection_number(&self) -> u64 {
+        self.state.number.0
     }
 
     /// Returns the access control that applies to the request.

@@ -422,3 +422,18 @@ fn timeout_is_independent_of_wall_clock_offset() {
     assert_eq!(fixture.coordinator.next_deadline(), Some(deadline_ms));
     fixture.time_out();
 }
+
+#[test]
+fn older_connections_work_after_retries_or_with_new_epoch() {
+    let mut fixture = Fixture::default();
+    let old = fixture.init(None).unwrap();
+    let passes = [2, 1, 0, 2, 1, 1, 0, 3, 2]
+        .map(|connection| fixture.coordinator.check_connection(ID, old, connection).is_ok());
+    assert_eq!(passes, [true, false, false, true, false, true, true, true, false]);
+    let new = fixture.init(None).unwrap();
+    for (producer, connection) in [(old, 0), (new, 1), (old, 9), (new, 1)] {
+        assert_eq!(fixture.coordinator.check_connection(ID, producer, connection), Ok(()));
+    }
+    fixture.coordinator.expire(i64::MAX, &mut fixture.records);
+    assert!(fixture.coordinator.connections.is_empty());
+}

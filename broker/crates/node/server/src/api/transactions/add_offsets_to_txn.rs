@@ -1,7 +1,6 @@
 //! AddOffsetsToTxn: adds a group's offsets partition to a transaction (KIP-98).
 
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
-use barnabas_transactions::TransactionVersion;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use barnabas_wire::api::add_partitions_to_txn::{
@@ -57,8 +56,8 @@ async fn add(
         topics: vec![AddPartitionsToTxnTopic { name, partitions }],
     };
     // Clients with an epoch per transaction do not send this request.
-    let version = TransactionVersion::V1;
-    let added = coordinators.transactions.add_partitions(&image, transaction, version).await;
+    let connection = Some(ctx.connection_number());
+    let added = coordinators.transactions.add_partitions(&image, transaction, connection).await;
     let mut results = added.topic_results.iter().flat_map(|topic| &topic.results_by_partition);
     let error = results.next().map_or(ErrorCode::NONE, |result| result.partition_error_code);
     if error == ErrorCode::NONE { Ok(()) } else { Err(error) }

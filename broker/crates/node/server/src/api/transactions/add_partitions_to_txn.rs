@@ -2,7 +2,6 @@
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
-use barnabas_transactions::TransactionVersion;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
@@ -70,8 +69,8 @@ async fn add_for_client(
     if let Some(rejected) = rejected(&transaction, check) {
         return rejected;
     }
-    let added =
-        coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V1).await;
+    let connection = Some(ctx.connection_number());
+    let added = coordinators.transactions.add_partitions(image, transaction, connection).await;
     let mut topics = added.topic_results;
     for result in topics.iter_mut().flat_map(|topic| &mut topic.results_by_partition) {
         let error = result.partition_error_code;
@@ -90,7 +89,7 @@ async fn add_for_broker(
         let transactional_id = transaction.transactional_id;
         return AddPartitionsToTxnResult { transactional_id, topic_results };
     }
-    coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V2).await
+    coordinators.transactions.add_partitions(image, transaction, None).await
 }
 
 fn check_exists(image: &Image, topic: &str, partition: i32) -> ErrorCode {

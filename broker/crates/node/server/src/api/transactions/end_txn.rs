@@ -65,9 +65,13 @@ async fn end(
             version,
             fresh_id,
         };
-        let ended =
-            shard.write(|core, now_ms, records| core.end_transaction(end, now_ms, records)).await?;
-        match ended.map_err(TransactionError::code)? {
+        let ended = shard.write(|core, now_ms, records| {
+            if !has_epochs {
+                core.check_connection(transactional_id, end.producer, ctx.connection_number())?;
+            }
+            core.end_transaction(end, now_ms, records)
+        });
+        match ended.await?.map_err(TransactionError::code)? {
             NextProducer::Producer(producer) => return Ok(producer),
             NextProducer::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
         }

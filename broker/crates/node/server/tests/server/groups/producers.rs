@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
+use barnabas_net::ListenerRole;
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_registry_api::Settings;
 use barnabas_server::http_api::HttpListeners;
@@ -182,6 +183,37 @@ async fn finds_transaction_coordinator() {
     let request = FindCoordinatorRequest { key_type: 1, ..requests::find_coordinator(ID) };
     let found = broker.call(4, &request).await.coordinators.remove(0);
     assert_eq!((found.error_code, found.node_id), (ErrorCode::NONE, NODE));
+}
+
+#[tokio::test]
+async fn late_end_on_abandoned_connection_spares_next_transaction() {
+    let broker = start().await;
+    let abandoned = broker.local("PLAINTEXT", ListenerRole::Broker);
+    let producer = init(&broker).await;
+    assert_eq!(add_partition(&broker, producer, TOPIC).await, ErrorCode::NONE);
+    let commit = EndTxnRequest {
+        transactional_id: ID.into(),
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        committed: COMMIT,
+    };
+    let current = broker.local("PLAINTEXT", ListenerRole::Broker);
+    assert_eq!(current.call(V1.end, &commit).await.error_code, ErrorCode::NONE);
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+    let topic = AddPartitionsToTxnTopic { name: TOPIC.into(), partitions: vec![0] };
+    let begin = AddPartitionsToTxnRequest {
+        v3_and_below_transactional_id: ID.into(),
+        v3_and_below_producer_id: producer.id,
+        v3_and_below_producer_epoch: producer.epoch,
+        v3_and_below_topics: vec![topic],
+        ..AddPartitionsToTxnRequest::default()
+    };
+    abandoned.call(3, &begin).await;
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+    current.call(3, &begin).await;
+    let late = abandoned.call(V1.end, &commit).await;
+    assert_eq!(late.error_code, ErrorCode::CONCURRENT_TRANSACTIONS);
+    assert_eq!(ended(&broker).await, "Ongoing");
 }
 
 /// The first batch waits for the coordinator. A client sends the next ones meanwhile.
