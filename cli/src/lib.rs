@@ -148,7 +148,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
             Box::pin(partition::run(&cluster().await?, command, arguments.output)).await
         }
         Command::Rebalance(command) => Box::pin(rebalance::run(&cluster().await?, command)).await,
-        Command::Backup(command) => Box::pin(backup::run(command)).await,
+        Command::Backup(it) => Box::pin(backup::run(&arguments.connection, it)).await,
         Command::Feature(command) => feature::run(&cluster().await?, command).await,
         Command::Tenant(it) => Box::pin(tenant::run(&cluster().await?, it, arguments.output)).await,
         Command::Link(it) => Box::pin(link::run(&arguments.connection, it, arguments.output)).await,

@@ -1,8 +1,9 @@
 //! `barnabas backup`: reads a bucket directly, so it also works after the cluster is lost.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use barnabas_backup_core::{BackupKey, Catalog, Generation, partial_warning};
+use barnabas_backup_core::{BackupKey, Catalog, Generation, ReadBack, partial_warning};
 use barnabas_backup_store::{
     BackupReader, Depth, ReadError, Verification, verify_generation, verify_topics,
 };
@@ -12,12 +13,14 @@ use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
+use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 
 const GUARANTEE: &str = "a complete backup has all records that were committed before its recovery \
     point; transactions are atomic within each partition, but not across partitions";
 const QUICK: &str = "no records were read: omit --quick to check that a restore can load them";
+const UNREPORTED: &str = "the brokers may not know of this damage: add --report to tell them";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
@@ -54,6 +57,28 @@ pub(crate) struct Verify {
     /// Compare only the sizes of segments, without downloading them.
     #[arg(long)]
     quick: bool,
+    /// Report damage to the cluster, so that the next backup replaces the objects.
+    #[arg(long)]
+    report: bool,
+}
+
+/// The damaged objects of a generation, at most as many as the brokers track.
+struct Damage {
+    generation: u64,
+    keys: Vec<String>,
+}
+
+impl Damage {
+    fn of(generation: u64, verification: &Verification) -> Self {
+        let keys: BTreeSet<&str> =
+            verification.problems.iter().filter_map(|(_, error)| error.damaged_key()).collect();
+        let keys = keys.into_iter().take(ReadBack::KEYS_MAX).map(str::to_owned).collect();
+        Self { generation, keys }
+    }
+
+    async fn report(&self, connection: &ConnectionArguments) -> Result<()> {
+        Ok(connection.cluster().await?.report_backup_damage(self.generation, &self.keys).await?)
+    }
 }
 
 #[derive(Debug, Args)]
@@ -80,7 +105,10 @@ pub(crate) struct BucketArguments {
     workload_identity: bool,
 }
 
-pub(crate) async fn run(command: &BackupCommand) -> Result<Report> {
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    command: &BackupCommand,
+) -> Result<Report> {
     match command {
         BackupCommand::List { bucket, generation } => {
             list(&bucket.open()?, *generation).await.map_err(|error| failure(&error))
@@ -88,7 +116,14 @@ pub(crate) async fn run(command: &BackupCommand) -> Result<Report> {
         BackupCommand::Verify(verify) => {
             let key = verify.key_file.as_deref().map(read_key).transpose()?;
             let result = verify.run(&verify.bucket.open()?, key.as_ref()).await;
-            let mut report = result.map_err(|error| failure(&error))?;
+            let (mut report, damage) = result.map_err(|error| failure(&error))?;
+            if !damage.keys.is_empty() {
+                if verify.report {
+                    report.failures.extend(Box::pin(damage.report(connection)).await.err());
+                } else {
+                    report.warnings.push(UNREPORTED.to_owned());
+                }
+            }
             report.warnings.extend(verify.quick.then(|| QUICK.to_owned()));
             Ok(report)
         }
@@ -120,7 +155,7 @@ impl Verify {
         &self,
         bucket: &Bucket,
         key: Option<&BackupKey>,
-    ) -> std::result::Result<Report, ReadError> {
+    ) -> std::result::Result<(Report, Damage), ReadError> {
         let reader = BackupReader::open(bucket).await?;
         let depth = if self.quick { Depth::Sizes } else { Depth::Checksums };
         if let Some(topic) = &self.topic {
@@ -130,7 +165,7 @@ impl Verify {
             let stale = topics[0].stale_partitions().count();
             let mut report = verdict(generation, stale, &verification);
             report.warnings.extend(partial_warning(&topics));
-            return Ok(report);
+            return Ok((report, Damage::of(generation, &verification)));
         }
         let summary = reader.summary(self.generation).await?;
         let verification = verify_generation(&reader, &summary, key, depth).await?;
@@ -146,7 +181,7 @@ impl Verify {
             report.warnings.extend(partial_note(&reader.catalog().await?));
         }
         add_credentials_result(&mut report, summary.secrets.is_some(), key.is_some());
-        Ok(report)
+        Ok((report, Damage::of(summary.generation, &verification)))
     }
 }
 
@@ -342,7 +377,9 @@ mod tests {
     fn damage_is_named_and_differs_from_outage() {
         let missing = ReadError::Store(StoreError::NotFound("a.log".to_owned()));
         let problems = vec![("orders-0".to_owned(), missing)];
-        let report = verdict(7, 0, &Verification { objects: 2, bytes: 9, problems });
+        let verification = Verification { objects: 2, bytes: 9, problems };
+        assert_eq!(Damage::of(7, &verification).keys, ["a.log"]);
+        let report = verdict(7, 0, &verification);
         assert!(report.render(Format::Table).contains("orders-0  object a.log does not exist"));
         assert_eq!(report.failures[0].exit_code(), 3);
         assert!(verdict(7, 0, &Verification::default()).failures.is_empty());

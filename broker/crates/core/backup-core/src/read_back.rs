@@ -84,6 +84,17 @@ impl ReadBack {
         insert(&mut self.damaged, log_key.to_owned());
     }
 
+    /// Records the objects that a user's check of `generation` has found damaged. Later samples
+    /// read them again.
+    pub fn record_reported(&mut self, generation: u64, keys: &[&str]) {
+        for key in keys.iter().take(Self::KEYS_MAX) {
+            insert(&mut self.damaged, log_key(key));
+        }
+        if let Some(key) = keys.first() {
+            self.record_generation(generation, Some(log_key(key)));
+        }
+    }
+
     /// Records that all of the newest generation's data in an object is intact.
     pub fn clear(&mut self, key: &str) {
         self.damaged.remove(key);
@@ -92,9 +103,7 @@ impl ReadBack {
 
     /// Records an object that the sweeper has found missing or unreadable.
     pub fn record_lost(&mut self, key: &str) {
-        let index = ObjectId::from_key(key).filter(|(_, kind)| *kind == ObjectKind::Index);
-        let log_key = index.map(|(id, _)| id.key(ObjectKind::Log));
-        insert(&mut self.lost, log_key.unwrap_or_else(|| key.to_owned()));
+        insert(&mut self.lost, log_key(key));
     }
 
     /// Ends the sample of `newest`, which counts as `verified` only if none of its objects is known
@@ -130,6 +139,12 @@ impl ReadBack {
             }
         }
     }
+}
+
+/// Maps the key of a segment's index to that of its log, and keeps other keys.
+fn log_key(key: &str) -> String {
+    let index = ObjectId::from_key(key).filter(|(_, kind)| *kind == ObjectKind::Index);
+    index.map_or_else(|| key.to_owned(), |(id, _)| id.key(ObjectKind::Log))
 }
 
 /// Returns whether `key` is new.

@@ -31,8 +31,8 @@ pub const TENANT_USAGE_RESOURCE: i8 = 66;
 pub const LINK_RESOURCE: i8 = 67;
 /// The type of the unnamed, write-only config resource by which a broker reports a sign-out.
 pub const SIGN_OUTS_RESOURCE: i8 = 68;
-/// The read-only config resource type of a broker's backup status. Must be the only resource of its
-/// request.
+/// The config resource type that reads a broker's backup status, or reports damage. Must be the
+/// only resource of its request.
 pub const BACKUP_RESOURCE: i8 = 69;
 /// The write-only config resource type by which a coordinator deletes an idle transactional id.
 pub const TRANSACTIONAL_ID_RESOURCE: i8 = 70;

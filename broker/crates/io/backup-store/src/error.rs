@@ -76,6 +76,15 @@ impl ReadError {
         )
     }
 
+    /// The key of the missing or corrupt object, if that is the error.
+    pub fn damaged_key(&self) -> Option<&str> {
+        match self {
+            Self::Store(StoreError::NotFound(key)) => Some(key),
+            Self::Content { key, .. } if self.is_damage() => Some(key),
+            _ => None,
+        }
+    }
+
     /// Whether the caller asked for a backup that does not exist, or must be more specific.
     pub fn is_no_match(&self) -> bool {
         matches!(

@@ -5,6 +5,7 @@
 
 mod aborted;
 mod admin;
+mod backups;
 mod classic;
 mod client;
 mod config;

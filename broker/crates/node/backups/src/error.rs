@@ -87,20 +87,11 @@ impl BackupError {
     /// The object that makes a description unreadable.
     pub(crate) fn unreadable_key(&self) -> Option<&str> {
         match self {
-            Self::UnreadableList(error) => damaged_key(error),
+            Self::UnreadableList(error) => error.damaged_key(),
             Self::UnreadableManifest(
                 BucketError::Store(StoreError::NotFound(key)) | BucketError::Format { key, .. },
             ) => Some(key),
             _ => None,
         }
-    }
-}
-
-/// The object that `error` reports as missing or corrupt.
-pub(crate) fn damaged_key(error: &ReadError) -> Option<&str> {
-    match error {
-        ReadError::Store(StoreError::NotFound(key)) => Some(key),
-        ReadError::Content { key, .. } if error.is_damage() => Some(key),
-        _ => None,
     }
 }

@@ -6,7 +6,7 @@ use barnabas_backup_core::{Generation, GenerationSummary, ReadBack};
 use barnabas_backup_store::ReadError;
 use barnabas_tiering::RemoteSegment;
 
-use crate::error::{BackupError, damaged_key};
+use crate::error::BackupError;
 use crate::sample::{Checker, check_descriptions, find_damage, read_descriptions};
 
 /// The limit of a sample's segments, and of the objects with known damage that it reads again.
@@ -44,7 +44,7 @@ impl OlderGenerations {
         };
         let damage = match result {
             Ok(damage) => damage,
-            Err(error) => Some(damaged_key(&error).map(str::to_owned).ok_or(error)?),
+            Err(error) => Some(error.damaged_key().map(str::to_owned).ok_or(error)?),
         };
         findings.update(catalog, |state| {
             state.record_generation(summary.generation, damage);

@@ -138,6 +138,23 @@ impl Backups {
         self.deletion_queued.notify_one();
     }
 
+    /// Records the objects that a user's check of `generation` has found damaged. Returns false
+    /// unless this broker coordinates backups.
+    pub async fn report_damage(
+        &self,
+        image: &Image,
+        generation: u64,
+        keys: &[&str],
+    ) -> std::result::Result<bool, ReadError> {
+        if !self.settings.enabled || !self.is_coordinator(image) {
+            return Ok(false);
+        }
+        let (catalog, _) = self.reader.catalog_for_update().await?;
+        catalog.find(Some(generation)).ok_or(ReadError::NoGeneration(generation))?;
+        self.findings.update(&catalog, |state| state.record_reported(generation, keys));
+        Ok(true)
+    }
+
     /// Updates the gauges. Call before each scrape.
     pub fn update_metrics(&self) {
         let (metrics, status) = (self.metrics(), self.status.lock().unpoisoned().clone());

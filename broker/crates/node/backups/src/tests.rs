@@ -197,3 +197,16 @@ async fn expires_nothing_for_broker_with_unknown_retention_unless_it_was_gone_be
     assert!(other.share(&mut shared) && !other.share(&mut shared));
     assert_eq!(kept(shared, false), 1);
 }
+
+#[test]
+fn reported_damage_is_repaired_and_read_again() {
+    let log = PartitionBackup { segments: (0..100).map(segment).collect(), ..Default::default() };
+    let newest = Generation { topics: vec![TopicBackup { partitions: vec![log], ..topic(1) }] };
+    let (mut state, damaged) = (barnabas_backup_core::ReadBack::default(), segment(99));
+    state.record_reported(7, &[&damaged.index_key(), "c/not-referenced"]);
+    assert_eq!(state.generations, [(7, damaged.log_key())].into());
+    assert!(state.sample(&newest, 0).iter().any(|(it, _)| *it == damaged));
+    assert_eq!(state.damaged, [damaged.log_key()].into());
+    state.record(&damaged, true);
+    assert!(state.damaged.is_empty());
+}

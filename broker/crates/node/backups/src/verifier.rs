@@ -7,7 +7,7 @@ use barnabas_backup_core::{Generation, GenerationSummary, ReadBack};
 use barnabas_runtime::machine;
 use barnabas_tiering::RemoteSegment;
 
-use crate::error::{BackupError, Result, damaged_key};
+use crate::error::{BackupError, Result};
 use crate::older::OlderGenerations;
 use crate::sample::{Checker, find_damage, read_descriptions};
 use crate::service::{Backups, Metadata, Task};
@@ -50,7 +50,7 @@ pub(crate) async fn check(
 ) -> Result<Generation> {
     let Checker { reader, findings, catalog, .. } = checker;
     let content = read_descriptions(reader, summary).await.inspect_err(|error| {
-        if let Some(key) = damaged_key(error).map(str::to_owned) {
+        if let Some(key) = error.damaged_key().map(str::to_owned) {
             findings.update(catalog, |it| it.record_generation(summary.generation, Some(key)));
         }
     })?;

@@ -12,6 +12,7 @@ use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::describe_configs::DescribeConfigsResource;
 use barnabas_wire::api::find_coordinator::Coordinator;
+use barnabas_wire::api::incremental_alter_configs::AlterConfigsResourceResponse;
 use barnabas_wire::api::produce::{PartitionProduceResponse, TopicProduceResponse};
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, api, encode_response};
 use bytes::Bytes;
@@ -172,6 +173,22 @@ async fn retries_until_the_coordinator_is_available() {
         mock.reply("seed", api::FindCoordinatorResponse { coordinators, ..Default::default() });
     }
     assert_eq!(mock.client().coordinator("g").await.unwrap().id, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn backup_damage_report_continues_after_an_unreachable_broker() {
+    for error_code in [ErrorCode::NONE, ErrorCode::NOT_COORDINATOR] {
+        let (mock, mut metadata) = (MockCluster::default(), response(&[]));
+        metadata.brokers[0].host = "down".to_owned();
+        let responses = vec![AlterConfigsResourceResponse { error_code, ..Default::default() }];
+        let altered = api::IncrementalAlterConfigsResponse { responses, ..Default::default() };
+        mock.reply("seed", metadata).reply("b2", altered);
+        let outcome = mock.client().report_backup_damage(1, &["key".to_owned()]).await;
+        match error_code {
+            ErrorCode::NONE => outcome.unwrap(),
+            _ => assert!(matches!(outcome, Err(ClientError::Unreachable(_))), "{outcome:?}"),
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

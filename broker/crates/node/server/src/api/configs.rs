@@ -2,6 +2,7 @@
 
 pub(super) mod alter_client_quotas;
 pub(super) mod alter_configs;
+mod backup_damage;
 pub(super) mod broker_loggers;
 pub(super) mod config_resource;
 mod dead_letter_topic;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_metadata::config::AlterOp;
-use barnabas_metadata::reserved::{LINK_RESOURCE, TRANSACTIONAL_ID_RESOURCE};
+use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE, TRANSACTIONAL_ID_RESOURCE};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
@@ -17,7 +17,7 @@ use super::registry_topic::take_policy_changes;
 use super::resource_id::ResourceId;
 use super::tenant_defaults::take_overridden;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
-use super::{links, transactional_ids};
+use super::{backup_damage, links, transactional_ids};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -27,7 +27,7 @@ use crate::node::{ClusterState, Monitoring, Security};
 /// Deletions that share a wait for replication.
 const CONCURRENT_DELETIONS: usize = 100;
 
-/// Forwards to the controller, except for log levels and transactional ids, which are local.
+/// Forwards to the controller, except for log levels, transactional ids and backup damage.
 pub(crate) async fn handle(
     cluster: &ClusterState,
     security: &Security,
@@ -36,6 +36,13 @@ pub(crate) async fn handle(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
+    if let [resource] = &resources[..]
+        && resource.resource_type == BACKUP_RESOURCE
+    {
+        let result = backup_damage::report(ctx, resource, validate_only).await;
+        let responses = vec![resource_response(resource, result)];
+        return IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses };
+    }
     let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
     let is_id = |it: &mut AlterConfigsResource| it.resource_type == TRANSACTIONAL_ID_RESOURCE;

@@ -69,6 +69,20 @@ async fn backup_status_needs_describe_configs_on_cluster() {
 }
 
 #[tokio::test]
+async fn damage_report_needs_alter_on_cluster_and_its_objects() {
+    let broker = start().await;
+    let own = format!("{}/a.pack", broker.node.cluster.identity.cluster_id);
+    let report = async |key: &str| {
+        let request = crate::support::requests::set_config(BACKUP_RESOURCE, "7", key, "damaged");
+        broker.call(1, &request).await.responses[0].error_code
+    };
+    assert_eq!(report(&own).await, DENIED);
+    broker.commit(&[records::grant(1, Operation::Alter, ResourceType::Cluster, "*").into()]).await;
+    assert_eq!(report("foreign/a.pack").await, ErrorCode::INVALID_REQUEST);
+    assert_eq!(report(&own).await, ErrorCode::NOT_COORDINATOR);
+}
+
+#[tokio::test]
 async fn changes_need_alter_on_cluster() {
     let broker = start().await;
     let resources = [TENANT_RESOURCE, USER_OWNERS_RESOURCE]
