@@ -65,6 +65,23 @@ impl Pack {
         }
         Some(copy.into())
     }
+
+    /// Returns a pack's `content` with zeros in place of all but the `referenced` segments. Returns
+    /// `None` if that changes nothing, or if they are all intact and can be moved instead.
+    pub fn erase(content: &[u8], referenced: &[RemoteSegment]) -> Option<Bytes> {
+        // In a longer object, the segments may be intact at other positions.
+        let is_longer = content.len() as u64 > referenced.first()?.pack?.pack_bytes;
+        if is_longer || referenced.iter().all(|it| Self::extract(content, it).is_some()) {
+            return None;
+        }
+        let mut erased = vec![0; content.len()];
+        for segment in referenced {
+            let end = content.len().min(segment.index_range().end as usize);
+            let range = end.min(segment.log_range().start as usize)..end;
+            erased[range.clone()].copy_from_slice(&content[range]);
+        }
+        (erased != content).then(|| erased.into())
+    }
 }
 
 impl PartitionBackup {

@@ -3,6 +3,7 @@
 mod completion;
 mod coordinator;
 mod deletions;
+mod erasure;
 mod error;
 mod older;
 mod packs;

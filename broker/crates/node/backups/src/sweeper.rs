@@ -10,6 +10,7 @@ use barnabas_objects::{Bucket, StoreError};
 use barnabas_tiering::{Manifest, PartitionId};
 use futures::future::join_all;
 
+use crate::erasure::{Erasures, Scanned};
 use crate::error::{BackupError, Result};
 use crate::service::{Backups, Metadata, Task, millis};
 
@@ -21,12 +22,14 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
     backups.bucket.claimed().await;
     let grace = backups.settings.orphan_grace;
     let (mut orphans, mut has_swept) = (Orphans::default(), false);
+    let mut erasures = Erasures::default();
     loop {
         tokio::time::sleep(if has_swept { grace } else { grace.min(RETRY) }).await;
         let result = if backups.is_coordinator(&metadata.image()) {
-            Box::pin(sweep(&backups, metadata.as_ref(), &mut orphans)).await.map(|()| true)
+            let swept = sweep(&backups, metadata.as_ref(), &mut orphans, &mut erasures);
+            Box::pin(swept).await.map(|()| true)
         } else {
-            orphans = Orphans::default();
+            (orphans, erasures) = (Orphans::default(), Erasures::default());
             backups.findings.clear();
             backups.metrics().orphans.set(0);
             backups.set_unknown_topics(&[]);
@@ -43,7 +46,12 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
 }
 
 /// Any read error ends the scan before it has an effect.
-async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans) -> Result<()> {
+async fn sweep(
+    backups: &Backups,
+    metadata: &dyn Metadata,
+    orphans: &mut Orphans,
+    erasures: &mut Erasures,
+) -> Result<()> {
     backups.renew_claim(&metadata.image()).await?;
     let mut scan = list(backups).await?;
     let mut image = metadata.image();
@@ -55,21 +63,25 @@ async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans
     let catalog = catalog(backups).await?;
     // A repair can only replace the objects of the manifests and of the newest generation.
     let mut current = scan.take_unlisted();
-    let mut older = catalog.topic_lists();
+    let (mut older, mut packs) = (catalog.topic_lists(), BTreeSet::new());
     if let Some(newest) = catalog.newest() {
-        add_list(backups, &mut scan, &newest.topics).await?;
+        packs.extend(add_list(backups, &mut scan, &newest.topics).await?);
         current.extend(scan.take_unlisted());
         older.retain(|it| **it != newest.topics);
     }
     for object in older {
-        add_list(backups, &mut scan, object).await?;
+        packs.extend(add_list(backups, &mut scan, object).await?);
     }
     let grace_ms = millis(backups.settings.orphan_grace);
-    let sweep = orphans.sweep(scan, &catalog, backups.clock().monotonic_ms(), grace_ms);
+    let now_ms = backups.clock().monotonic_ms();
+    let sweep = orphans.sweep(scan, &catalog, now_ms, grace_ms);
     backups.metrics().orphans.set(i64::try_from(sweep.waiting).unwrap_or(i64::MAX));
     backups.set_unknown_topics(&sweep.unknown);
     sweep.unmarked.iter().for_each(|topic| backups.topic_deleted(*topic));
     let applied = apply(backups, &sweep).await;
+    let scanned = Scanned { catalog: &catalog, packs, now_ms, grace_ms };
+    let erased = Box::pin(erasures.apply(backups.bucket.store()?, &backups.reader, scanned)).await;
+    let applied = applied.and(erased);
     let current = find_missing(backups, current).await?;
     let older = find_missing(backups, sweep.unlisted).await?;
     backups.findings.update(&catalog, |state| {
@@ -163,14 +175,15 @@ async fn list(backups: &Backups) -> Result<Scan> {
     }
 }
 
-async fn add_list(backups: &Backups, scan: &mut Scan, top: &ObjectRef) -> Result<()> {
-    let (content, keys) = match backups.reader.topics_and_keys(top).await {
+/// Returns the keys of the packs that the list would have left, but for a damaged segment.
+async fn add_list(backups: &Backups, scan: &mut Scan, top: &ObjectRef) -> Result<Vec<String>> {
+    let (mut content, keys) = match backups.reader.topics_and_keys(top).await {
         Err(error) if error.is_damage() => return Err(BackupError::UnreadableList(error)),
         result => result?,
     };
     scan.add_topics(&content);
     keys.into_iter().for_each(|key| scan.keep(key));
-    Ok(())
+    Ok(content.evict_packs().into_keys().collect())
 }
 
 async fn add_manifests(backups: &Backups, scan: &mut Scan, all: &[PartitionId]) -> Result<()> {

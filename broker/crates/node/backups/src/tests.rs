@@ -17,6 +17,7 @@ use barnabas_tiering::{
 use barnabas_wire::Uuid;
 
 use crate::completion::Losses;
+use crate::erasure::{Erasures, Scanned};
 use crate::error::BackupError;
 use crate::older::OlderGenerations;
 use crate::partition::is_covered;
@@ -209,4 +210,38 @@ fn reported_damage_is_repaired_and_read_again() {
     assert_eq!(state.damaged, [damaged.log_key()].into());
     state.record(&damaged, true);
     assert!(state.damaged.is_empty());
+}
+
+#[tokio::test]
+async fn erases_records_beside_damaged_segment_once_no_backup_has_them() {
+    let (store, reader, mut catalog) = stored(&[]).await;
+    let mut topics = [topic(1), topic(2)];
+    // Neither segment matches its checksum.
+    let members = topics.iter_mut().zip([b"ab", b"cd"]);
+    let members =
+        members.map(|(it, bytes)| (&mut it.partitions[0].segments[0], bytes.to_vec().into()));
+    let pack = barnabas_backup_core::Pack::join(1, 5, members.collect()).unwrap();
+    store.put(&pack.key, pack.content, Condition::None).await.unwrap();
+    let mut packs = std::collections::BTreeSet::new();
+    for (generation, count) in [(1_u64, 2), (2, 1)] {
+        let mut content = Generation { topics: topics[..count].to_vec() };
+        let list = format::encode_as(barnabas_backup_core::V2, &content);
+        packs.extend(content.evict_packs().into_keys());
+        let topics = ObjectRef::new(generation.to_string(), &list);
+        store.put(&topics.key, list.into(), Condition::None).await.unwrap();
+        catalog.start(0);
+        catalog
+            .complete(GenerationSummary { generation, topics, ..Default::default() }, Vec::new());
+    }
+    let mut erasures = Erasures::default();
+    for (now_ms, expected) in
+        [(0, b"abcd"), (10, b"abcd"), (20, b"abcd"), (29, b"abcd"), (30, b"ab\0\0")]
+    {
+        if now_ms == 20 {
+            catalog.generations.remove(0);
+        }
+        let scanned = Scanned { catalog: &catalog, packs: packs.clone(), now_ms, grace_ms: 10 };
+        Box::pin(erasures.apply(&store, &reader, scanned)).await.unwrap();
+        assert_eq!(store.get(&pack.key).await.unwrap().bytes, expected[..], "at {now_ms}");
+    }
 }
