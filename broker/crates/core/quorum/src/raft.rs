@@ -1,6 +1,7 @@
 //! The Raft state machine. Each submodule implements one part of the protocol.
 
 mod describe;
+mod empty_log;
 mod epoch;
 mod fetch;
 mod follow;
@@ -23,6 +24,7 @@ pub use upgrade::UpgradeError;
 
 use barnabas_wire::ErrorCode;
 
+use self::empty_log::PeerLogs;
 use crate::connection::Connections;
 use crate::random::Random;
 use crate::role::{Role, Unattached};
@@ -58,6 +60,7 @@ pub struct Raft {
     /// The durable end offset of the local log.
     flushed_end_offset: i64,
     connections: Connections,
+    peer_logs: PeerLogs,
     /// Until this time, an unreachable or unresponsive leader triggers no further early election.
     cooldown_until_ms: u64,
     /// The earliest time at which a removed voter may auto-join again.
@@ -94,6 +97,7 @@ impl Raft {
             leader_high_watermark: None,
             flushed_end_offset: log.end().offset,
             connections: Connections::default(),
+            peer_logs: PeerLogs::new(initial.election.voted),
             cooldown_until_ms: 0,
             rejoin_at_ms: 0,
             shutdown_at_ms: None,

@@ -140,10 +140,14 @@ impl Fixture {
     }
 
     fn vote(&mut self, pre_vote: bool, epoch: i32, last: (i64, i32)) -> VoteResponse {
+        self.vote_for(3, pre_vote, epoch, last)
+    }
+
+    fn vote_for(&mut self, id: i32, pre_vote: bool, epoch: i32, last: (i64, i32)) -> VoteResponse {
         let request = VoteRequest {
             cluster_id: None,
             voter: key(1),
-            candidate: key(3),
+            candidate: key(id),
             epoch: Epoch(epoch),
             last: LogPosition { offset: last.0, epoch: Epoch(last.1) },
             pre_vote,
@@ -210,6 +214,35 @@ fn grants_vote_only_to_up_to_date_log() {
     for (last, granted) in [((10, 4), true), ((11, 4), true), ((1, 5), true), ((9, 4), false)] {
         assert_eq!(Fixture::unattached().vote(false, 6, last).granted, granted, "{last:?}");
         assert_eq!(Fixture::unattached().vote(true, 5, last).granted, granted, "{last:?}");
+    }
+}
+
+#[test]
+fn empty_voter_votes_only_for_best_log_of_all_voters() {
+    let mut fixture = Fixture { log: Log::default(), ..Fixture::unattached() };
+    assert!(!fixture.vote_for(3, true, 5, (8, 4)).granted, "voter 2 may have more");
+    assert!(!fixture.vote_for(3, false, 6, (8, 4)).granted);
+    assert!(!fixture.vote_for(2, true, 6, (0, 0)).granted);
+    assert!(fixture.vote_for(3, true, 6, (8, 4)).granted);
+    assert!(fixture.vote_for(2, true, 6, (10, 4)).granted);
+    assert!(!fixture.vote_for(3, false, 7, (8, 4)).granted);
+    assert!(fixture.vote_for(2, false, 7, (10, 4)).granted);
+}
+
+#[test]
+fn new_cluster_needs_only_a_majority() {
+    let mut fixture = Fixture { log: Log::default(), ..Fixture::unattached() };
+    assert!(fixture.vote(true, 5, (0, 0)).granted && fixture.vote(false, 6, (0, 0)).granted);
+    assert!(fixture.vote(false, 7, (1, 6)).granted, "the leader restarted before any fetch");
+}
+
+#[test]
+fn restarted_empty_voter_accepts_only_its_stored_candidate() {
+    for (candidate, expected) in [(3, true), (2, false)] {
+        let stored = ElectionState { epoch: Epoch(5), leader: None, voted: Some(key(3)) };
+        let mut fixture = Fixture { log: Log::default(), ..Fixture::with(stored) };
+        assert_eq!(fixture.vote_for(candidate, true, 5, (1, 5)).granted, expected);
+        assert_eq!(fixture.vote_for(candidate, false, 6, (1, 5)).granted, expected);
     }
 }
 

@@ -23,7 +23,10 @@ impl Raft {
         if !self.is_own_key(request.voter) {
             return self.vote_response(ErrorCode::INVALID_VOTER_KEY, false);
         }
-        let up_to_date = request.last.is_up_to_date(log.end());
+        self.note_peer_log(log, request);
+        let is_safe = self.peer_logs.was_accepted(request.candidate)
+            || self.covers_lost_log(log, request.last);
+        let up_to_date = request.last.is_up_to_date(log.end()) && is_safe;
         let granted = if request.pre_vote {
             self.grants_pre_vote(up_to_date)
         } else {
@@ -35,6 +38,7 @@ impl Raft {
                 Role::Prospective(role) => role.voted = Some(request.candidate),
                 _ => {}
             }
+            self.peer_logs.is_new_cluster |= request.last.offset == 0;
             self.persist();
         }
         self.vote_response(ErrorCode::NONE, granted)
@@ -98,11 +102,12 @@ impl Raft {
         voter: NodeId,
         response: &VoteResponse,
     ) {
+        let may_lead = self.covers_lost_log(log, log.end());
         match &mut self.role {
             Role::Prospective(role) => {
                 role.votes.record(voter, response.granted);
                 let (won, lost) = (role.votes.is_won(), role.votes.is_lost());
-                if won {
+                if won && may_lead {
                     self.become_candidate(now_ms);
                 } else if lost {
                     self.abandon_pre_vote(now_ms);
