@@ -84,6 +84,13 @@ pub enum StartError {
         .found.display(), .expected.display()
     )]
     MetadataDirMismatch { found: PathBuf, expected: PathBuf },
+    #[error(
+        "this node is the only controller and has partitions in {}, but no metadata in {}: mount \
+         or restore that volume. To start an empty cluster instead, run `barnabas-broker format \
+         --ignore-formatted`",
+        .partitions.display(), .metadata.display()
+    )]
+    MetadataDirEmpty { metadata: PathBuf, partitions: PathBuf },
     #[error("invalid initial voters: {0}")]
     Voters(String),
     #[error(

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use barnabas_metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
 use barnabas_runtime::machine;
 use barnabas_server::config::{BrokerConfig, Settings, UnknownConfigPolicy};
-use barnabas_storage::directory::{MetaProperties, MetaPropertiesError};
+use barnabas_storage::directory::{DirectoryName, MetaProperties, MetaPropertiesError};
 use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;
 
@@ -18,6 +18,8 @@ use crate::voters::InitialVoters;
 
 /// Longest cluster id, in bytes.
 const CLUSTER_ID_MAX: usize = 64;
+/// The snapshot that formatting writes. It has only the initial voters.
+const VOTERS_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 
 /// A log directory that is ready for use.
 #[derive(Clone, Debug)]
@@ -147,6 +149,7 @@ pub(crate) fn prepare_with(
     let cluster_id = cluster_id.map(str::to_owned).or(stored_id);
     if cluster_id.is_some() && missing.contains(&config.metadata_log_dir) {
         check_voters(voters)?;
+        check_no_partitions(disk, config, voters)?;
     }
     for dir in missing {
         let Some(cluster_id) = &cluster_id else { return Err(StartError::NotFormatted(dir)) };
@@ -184,6 +187,36 @@ pub(crate) fn check_formatted(disk: &dyn Disk, config: &BrokerConfig) -> Result<
 /// A controller formatted without voters would wait forever for a quorum.
 fn check_voters(voters: &InitialVoters) -> Result<(), StartError> {
     if *voters == InitialVoters::Unspecified { Err(StartError::VotersUnspecified) } else { Ok(()) }
+}
+
+/// Fails if a sole controller without metadata has partitions. It would start an empty cluster.
+fn check_no_partitions(
+    disk: &dyn Disk,
+    config: &BrokerConfig,
+    voters: &InitialVoters,
+) -> Result<(), StartError> {
+    let count = voters.set(config, Uuid::ZERO).map_or(config.quorum.voters.len(), |set| set.len());
+    let metadata = &config.metadata_log_dir;
+    if !config.roles.controller || count != 1 || has_metadata(disk, metadata) {
+        return Ok(());
+    }
+    for dir in config.log_dirs.iter().filter(|dir| *dir != metadata) {
+        // Unreadable directories are handled later.
+        let entries = disk.list(dir).unwrap_or_default();
+        if entries.iter().any(|entry| DirectoryName::parse(&entry.name).is_some()) {
+            let (metadata, partitions) = (metadata.clone(), dir.clone());
+            return Err(StartError::MetadataDirEmpty { metadata, partitions });
+        }
+    }
+    Ok(())
+}
+
+/// Whether `dir` has a metadata segment or snapshot, as after a restore without `meta.properties`.
+fn has_metadata(disk: &dyn Disk, dir: &Path) -> bool {
+    let entries = disk.list(&dir.join(METADATA_DIR)).unwrap_or_default();
+    entries.iter().filter(|entry| entry.name != VOTERS_SNAPSHOT).any(|entry| {
+        Path::new(&entry.name).extension().is_some_and(|it| it == "log" || it == "checkpoint")
+    })
 }
 
 /// Fails if the metadata log is outside `metadata.log.dir` (by default the first of `log.dirs`).
@@ -305,4 +338,45 @@ fn check_cluster_id(id: &str) -> Result<(), StartError> {
         return Ok(());
     }
     Err(StartError::ClusterId(id.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sole_controller_does_not_start_empty_beside_partitions() {
+        let root = tempfile::tempdir().unwrap();
+        let (metadata, data) = (root.path().join("metadata"), root.path().join("data"));
+        let start = |voters: &str| {
+            let mut settings = Settings::default();
+            let text = format!(
+                "process.roles=broker,controller node.id=1 controller.listener.names=CONTROLLER \
+                 listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093 \
+                 controller.quorum.voters={voters}"
+            );
+            text.split(' ').for_each(|setting| settings.apply_override(setting).unwrap());
+            for (name, dir) in [("metadata.log.dir", &metadata), ("log.dirs", &data)] {
+                settings.apply_override(&format!("{name}={}", dir.display())).unwrap();
+            }
+            let config = BrokerConfig::new(settings).unwrap();
+            prepare(&RealDisk, &config, Some("cluster"), &InitialVoters::Known).map(drop)
+        };
+        start("1@localhost:9093").unwrap();
+        std::fs::create_dir(data.join("orders-0")).unwrap();
+        start("1@localhost:9093").unwrap();
+        std::fs::remove_dir_all(&metadata).unwrap();
+        assert!(matches!(start("1@localhost:9093"), Err(StartError::MetadataDirEmpty { .. })));
+        start("1@localhost:9093,2@localhost:9094,3@localhost:9095").unwrap();
+        for (restored, starts) in [
+            (VOTERS_SNAPSHOT, false),
+            ("00000000000000000000.log", true),
+            ("00000000000000000042-0000000001.checkpoint", true),
+        ] {
+            std::fs::remove_dir_all(&metadata).unwrap();
+            std::fs::create_dir_all(metadata.join(METADATA_DIR)).unwrap();
+            std::fs::write(metadata.join(METADATA_DIR).join(restored), "records").unwrap();
+            assert_eq!(start("1@localhost:9093").is_ok(), starts, "{restored}");
+        }
+    }
 }
