@@ -33,6 +33,7 @@ jobs:
         - upgrade
         - performance
         - power-loss
+        - damage
         - counts
         - suites
         - rdkafka

@@ -7,6 +7,7 @@ pub mod cli_verdicts;
 pub mod client_failover;
 pub mod client_matrix;
 pub mod crash_rollback;
+pub mod damage;
 pub mod dev_page;
 pub mod docs;
 pub mod drop_in;

@@ -55,6 +55,7 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
         "Outputs.java",
         "Replacement.java",
         "ReplacementLoad.java",
+        "Scripted.java",
         "Security.java",
         "Shares.java",
         "Steps.java",

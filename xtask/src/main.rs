@@ -12,7 +12,9 @@ use barnabas_bench::{BenchCommand, cases};
 use barnabas_e2e::client_matrix::BrokerSource;
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
-use barnabas_e2e::{authorization, cli, faults, partitions, power_loss, scenario, tiered_storage};
+use barnabas_e2e::{
+    authorization, cli, damage, faults, partitions, power_loss, scenario, tiered_storage,
+};
 use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::error::{Context, Result, exit_code};
 use barnabas_testkit::load;
@@ -119,6 +121,8 @@ enum Command {
     Faults(FaultArguments),
     /// Cut the power of local brokers on loop devices, under load. Needs root.
     PowerLoss(PowerLossArguments),
+    /// Damage the files of three local brokers, which must repair them unnoticed.
+    Damage(DamageArguments),
     /// Run Apache Kafka's tools against three local brokers.
     Tools(ClusterArguments),
     /// Test Kafka Streams and other frameworks on local brokers, with injected crashes.
@@ -262,6 +266,22 @@ struct PowerLossArguments {
 }
 
 #[derive(Args)]
+struct DamageArguments {
+    /// The broker binary to test.
+    #[arg(long, value_name = "BINARY")]
+    broker: PathBuf,
+    /// The CLI binary to test.
+    #[arg(long, value_name = "BINARY")]
+    program: PathBuf,
+    /// The number of damaged files.
+    #[arg(long, default_value_t = damage::ROUNDS)]
+    rounds: u32,
+    /// Selects the records and the damage. Defaults to a new seed.
+    #[arg(long)]
+    seed: Option<u64>,
+}
+
+#[derive(Args)]
 struct LoadArguments {
     /// The bootstrap servers.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
@@ -312,6 +332,7 @@ fn run(command: Command) -> Result<()> {
         Command::Suite { suite, broker, only } => barnabas_e2e::suites::run(suite, &broker, &only),
         Command::Faults(arguments) => cluster(&arguments),
         Command::PowerLoss(arguments) => cut_power(&arguments),
+        Command::Damage(arguments) => damage_files(&arguments),
         Command::Tools(arguments) => tools(&arguments),
         Command::Frameworks(arguments) => frameworks(&arguments),
         Command::Load(arguments) => load(&arguments),
@@ -366,6 +387,12 @@ fn cut_power(arguments: &PowerLossArguments) -> Result<()> {
     let names: Vec<&str> = arguments.names.iter().map(String::as_str).collect();
     power_loss::run(power_loss::Options { cuts: arguments.cuts, seed, ..defaults }, &names)?
         .conclude()
+}
+
+fn damage_files(arguments: &DamageArguments) -> Result<()> {
+    let defaults = damage::Options::new(&arguments.broker, &arguments.program);
+    let seed = arguments.seed.unwrap_or(defaults.seed);
+    damage::run(damage::Options { rounds: arguments.rounds, seed, ..defaults }).conclude()
 }
 
 fn tools(arguments: &ClusterArguments) -> Result<()> {

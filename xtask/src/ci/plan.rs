@@ -166,6 +166,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "power-loss-volume",
         ])],
     },
+    Shard { name: "damage", phases: &[Phase::alone(&["damage"])] },
     Shard { name: "counts", phases: &[Phase::alone(&["counts"])] },
     Shard { name: "suites", phases: &[Phase::alone(&["librdkafka"])] },
     Shard { name: "rdkafka", phases: &[Phase::alone(&["rdkafka"])] },

@@ -11,9 +11,9 @@ use barnabas_e2e::kind;
 use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
-    authorization, cli, dev_page, drop_in, faults, frameworks, links, migration, partitions,
-    power_loss, robustness, scalability, scenario, schema_failover, schemas, slow_disks,
-    standalone, suites, tiered_storage, tools,
+    authorization, cli, damage, dev_page, drop_in, faults, frameworks, links, migration,
+    partitions, power_loss, robustness, scalability, scenario, schema_failover, schemas,
+    slow_disks, standalone, suites, tiered_storage, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -206,6 +206,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("power-loss-volume", "One of three volumes never returns", || {
         cut_power(&["lost-volume"])
     }),
+    stage("damage", "Three brokers repair damaged files", damage_files),
 ];
 
 /// The stage with this name.
@@ -528,6 +529,10 @@ fn cluster() -> Result<Tally> {
 
 fn cut_power(cases: &[&str]) -> Result<Tally> {
     power_loss::run(power_loss::Options::new(&artifacts::broker()?), cases)
+}
+
+fn damage_files() -> Result<Tally> {
+    Ok(damage::run(damage::Options::new(&artifacts::broker()?, &artifacts::cli()?)))
 }
 
 fn java_tools() -> Result<Tally> {
