@@ -28,7 +28,8 @@ enum Rot {
     Sector,
     Truncation,
     Removal,
-    TransactionIndex,
+    /// An index has a flipped bit, or is missing.
+    Index,
 }
 
 struct Segment {
@@ -46,7 +47,7 @@ pub fn damage(host: &Host, random: &Random) -> Option<String> {
     let is_changelog = |segment: &Segment| segment.partition.starts_with(compaction::TOPIC);
     let changelog = random.chance(0.3).then(|| choose(host, random, is_changelog)).flatten();
     let (segment, position, batch) = changelog.or_else(|| choose(host, random, |_| true))?;
-    let rots = [Rot::Header, Rot::Sector, Rot::Truncation, Rot::Removal, Rot::TransactionIndex];
+    let rots = [Rot::Header, Rot::Sector, Rot::Truncation, Rot::Removal, Rot::Index];
     let rot =
         if segment.is_listed && random.chance(0.6) { random.pick(&rots) } else { Rot::Records };
     apply(&host.disk, rot, &segment, position, &batch, random)
@@ -125,10 +126,14 @@ fn apply(
             file.truncate(size as u64).and_then(|()| file.sync()).ok()?;
         }
         Rot::Removal => disk.remove_file(path).ok()?,
-        Rot::TransactionIndex => {
-            let index = path.with_extension("txnindex");
+        Rot::Index => {
+            let index = path.with_extension(random.pick(&["index", "timeindex", "txnindex"]));
             let size = disk.metadata(&index).ok()?.filter(|found| found.size > 0)?.size;
-            flip(&index, random.index(usize::try_from(size).ok()?));
+            if random.chance(0.3) {
+                disk.remove_file(&index).ok()?;
+            } else {
+                flip(&index, random.index(usize::try_from(size).ok()?));
+            }
         }
     }
     Some(format!("{rot:?} of {} at {}", path.display(), batch.header.base_offset))
