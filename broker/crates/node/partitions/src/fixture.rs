@@ -54,13 +54,13 @@ pub(crate) async fn apply_with(
     apply_records(partitions, directory, isr, &configs).await;
 }
 
-/// Like [`apply`], followed by `records`.
+/// Like [`apply`], followed by `records`. Returns the image.
 pub(crate) async fn apply_records(
     partitions: &Arc<Partitions>,
     directory: Uuid,
     isr: &[i32],
     records: &[MetadataRecord],
-) {
+) -> Image {
     let partition = PartitionRecord {
         topic_id: KEY.topic,
         partition_id: KEY.partition,
@@ -84,6 +84,7 @@ pub(crate) async fn apply_records(
     let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
     let (image, changes) = delta.finish(provenance);
     partitions.apply(&image, &changes).await;
+    image
 }
 
 /// A batch of one record.

@@ -1,5 +1,6 @@
 //! Manages this broker's partitions and applies metadata changes to them.
 
+mod added;
 mod loss;
 mod open;
 mod removal;
@@ -229,10 +230,12 @@ impl Partitions {
             for number in partitions {
                 if let Some(partition) = topic.partition(*number) {
                     let key = PartitionKey { topic: topic.id, partition: *number };
-                    if partition.replicas.contains(&self.node_id) {
-                        self.apply_partition(topic, key, partition, &mut resolver, &mut opening);
-                    } else {
+                    let is_assigned = partition.replicas.contains(&self.node_id);
+                    if !is_assigned || self.has_missed_removal(&key, partition) {
                         removals.extend(self.retire(&key));
+                    }
+                    if is_assigned {
+                        self.apply_partition(topic, key, partition, &mut resolver, &mut opening);
                     }
                 }
             }

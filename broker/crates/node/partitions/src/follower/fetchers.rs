@@ -179,6 +179,11 @@ impl Fetchers {
         }
     }
 
+    /// Follows a replica from its current position, which must not have been sent yet.
+    pub(crate) fn refollow(&self, partitions: &Partitions, key: PartitionKey) {
+        self.reassign(&mut self.state(), partitions, vec![key]);
+    }
+
     /// Stops fetching the partitions of failed log directories. A fetch session would otherwise
     /// keep reporting an idle partition as caught up.
     pub fn unfollow_offline(&self, partitions: &Partitions) {

@@ -76,6 +76,8 @@ impl HeartbeatSender {
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
         self.await_outdated_brokers(limit).await?;
+        let (replicas, image) = (&self.node.replicas, self.node.cluster.image.load_full());
+        replicas.partitions.restart_added_copies(&image, &replicas.fetchers).await;
         self.node.cluster.broker_epoch.send_replace(epoch);
         // The image now contains all metadata committed before this broker started.
         self.node.replicas.partitions.set_started();
