@@ -13,7 +13,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
 use self::choice::LogToClean;
-use crate::{LogDir, Partitions, Replica};
+use crate::{LogDir, Partitions, Replica, WritePurpose};
 
 /// Cleans logs for as long as the broker runs, with `log.cleaner.threads` at a time.
 pub async fn clean_logs(partitions: Arc<Partitions>) {
@@ -85,7 +85,7 @@ impl Partitions {
                 return Pace::Stop;
             }
             // Cleaning frees more than it writes, so it may use the reserve.
-            if !dir.has_reserve_for(2 * buffer_bytes as u64) {
+            if !dir.has_reserve_for(2 * buffer_bytes as u64, WritePurpose::Internal) {
                 is_out_of_space.set(true);
                 return Pace::Stop;
             }

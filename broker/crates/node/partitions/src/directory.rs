@@ -444,12 +444,11 @@ impl LogDir {
         fits
     }
 
-    /// Whether an internal write of `bytes` fits. Unlike [`LogDir::admit`], does not update the
-    /// full state.
-    pub(super) fn has_reserve_for(&self, bytes: u64) -> bool {
+    /// Whether a write of `bytes` fits. Unlike [`LogDir::admit`], does not update the full state.
+    pub(super) fn has_reserve_for(&self, bytes: u64, purpose: WritePurpose) -> bool {
         // If the disk has a fault, the write itself will fail.
         let volume = self.disk.capacity(&self.path);
-        volume.map_or(true, |volume| fits_in_reserve(volume, bytes, WritePurpose::Internal))
+        volume.map_or(true, |volume| fits_in_reserve(volume, bytes, purpose))
     }
 
     fn log_full(&self) {

@@ -1,6 +1,7 @@
 //! Registry of replica moves between log directories.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
@@ -46,6 +47,8 @@ pub(super) struct Move {
     pub(super) replica: Arc<Replica>,
     pub(super) target: Arc<LogDir>,
     pub(super) copy: OnceLock<Log>,
+    /// The copy is in the log's own log directory.
+    pub(super) is_in_place: bool,
     is_cancelled: AtomicBool,
 }
 
@@ -54,6 +57,27 @@ impl Moves {
     pub(super) fn cancel(&self, key: &PartitionKey) {
         if let Some(moving) = self.active().remove(key) {
             moving.cancel();
+        }
+    }
+
+    /// Registers a copy that a repair makes beside the log, unless the replica is being moved.
+    pub(super) fn start_in_place(&self, replica: &Arc<Replica>) -> Option<Arc<Move>> {
+        let mut moves = self.active();
+        let Entry::Vacant(entry) = moves.entry(replica.key) else { return None };
+        Some(Arc::clone(entry.insert(Arc::new(Move::new(Arc::clone(replica), replica.dir())))))
+    }
+
+    /// The size of the logs that are being copied into `dir`.
+    pub(super) fn bytes_bound_for(&self, dir: &Arc<LogDir>) -> u64 {
+        let mut moves: Vec<_> = self.active().values().cloned().collect();
+        moves.retain(|moving| Arc::ptr_eq(&moving.target, dir));
+        moves.iter().map(|moving| moving.replica.log.size()).sum()
+    }
+
+    pub(super) fn finish(&self, moving: &Arc<Move>) {
+        let (mut moves, key) = (self.active(), &moving.replica.key);
+        if moves.get(key).is_some_and(|current| Arc::ptr_eq(current, moving)) {
+            moves.remove(key);
         }
     }
 
@@ -99,7 +123,8 @@ impl Moves {
 
 impl Move {
     pub(super) fn new(replica: Arc<Replica>, target: Arc<LogDir>) -> Self {
-        Self { replica, target, copy: OnceLock::new(), is_cancelled: AtomicBool::new(false) }
+        let (is_in_place, is_cancelled) = (replica.is_in(&target), AtomicBool::new(false));
+        Self { replica, target, copy: OnceLock::new(), is_in_place, is_cancelled }
     }
 
     pub(super) fn cancel(&self) {

@@ -4,6 +4,7 @@
 //! log once it has caught up and the controller has committed the new directory (KIP-858).
 
 mod copying;
+mod future;
 mod replacing;
 
 use std::path::{Path, PathBuf};
@@ -11,13 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_runtime::{Unpoisoned, machine};
+use barnabas_runtime::machine;
 use barnabas_storage::directory::TopicPartition;
-use barnabas_storage::{Copied, CopyError, DiskError, Log, LogError, Marker, OpenOptions};
+use barnabas_storage::{Copied, CopyError, DiskError};
 use barnabas_wire::ErrorCode;
 
 use self::copying::{Action, Completion, Conditions, Copying, Event, MoveResult};
-use self::replacing::Replacing;
+use self::future::future_directory;
 use crate::moves::Move;
 use crate::{LogDir, Partitions, Replica, WritePurpose};
 
@@ -133,7 +134,7 @@ impl Partitions {
                 offset_lag: (moving.replica.log.end_offset() - end).max(0),
             }
         };
-        moves.into_iter().map(describe).collect()
+        moves.into_iter().filter(|moving| !moving.is_in_place).map(describe).collect()
     }
 
     /// Bounds the bytes per second of all moves together.
@@ -198,14 +199,13 @@ impl Move {
             }
             MoveResult::Aborted => {
                 tracing::warn!(topic, partition, to, "aborted a replica move");
-                self.run_on_target(Self::remove_copy).await;
+                if let Err(error) = self.run_on_target(Self::remove_copy).await {
+                    tracing::error!(%error, "failed to remove a future replica");
+                }
             }
             MoveResult::Suspended => {}
         }
-        let mut moves = partitions.moves.active();
-        if moves.get(&self.replica.key).is_some_and(|current| Arc::ptr_eq(current, &self)) {
-            moves.remove(&self.replica.key);
-        }
+        partitions.moves.finish(&self);
     }
 
     async fn execute(
@@ -238,7 +238,9 @@ impl Move {
                     let (all, now_ms) = (Arc::clone(partitions), partitions.clock().wall_ms());
                     let replaced =
                         self.run_on_target(move |moving| moving.replace(&all, now_ms)).await;
-                    self.event_of(replaced)
+                    self.event_of(
+                        replaced.map(|it| if it { Event::Replaced } else { Event::FellBehind }),
+                    )
                 }
                 Action::Finish(end) => return end,
             }
@@ -276,12 +278,6 @@ impl Move {
         self.conditions(partitions).interruption().is_some()
     }
 
-    fn remove_copy(&self) {
-        if let Some(Err(error)) = self.copy.get().map(Log::delete) {
-            tracing::error!(%error, "failed to remove a future replica");
-        }
-    }
-
     /// Waits for the throttle, unless the move is interrupted.
     async fn throttle(&self, partitions: &Partitions, bytes: u64) {
         let mut left = bytes;
@@ -301,107 +297,6 @@ impl Move {
             .is_some_and(|current| Arc::ptr_eq(&current, &self.replica))
     }
 
-    fn open(&self, existing_copy: Option<PathBuf>, now_ms: i64) -> Result<(), CopyError> {
-        self.target.remove_shutdown_marker().map_err(LogError::from)?;
-        let partition = self.replica.log.partition();
-        let fresh = || self.target.path.join(future_directory(partition, machine::random()));
-        let start = self.replica.log.start_offset();
-        let options = |dir: PathBuf| OpenOptions {
-            topic_id: Some(self.replica.key.topic),
-            config: (*self.replica.settings().log).clone(),
-            marker: Some(Marker::from_random(machine::random())),
-            log_start_offset: start,
-            clean_shutdown: false,
-            ..OpenOptions::new(dir, partition.clone(), now_ms)
-        };
-        let mut copy = Log::open(&self.target.disk, options(existing_copy.unwrap_or_else(fresh)))?;
-        if copy.topic_id() != Some(self.replica.key.topic) {
-            // The copy belongs to an earlier topic with this name.
-            copy.delete().map_err(LogError::from)?;
-            copy = Log::open(&self.target.disk, options(fresh()))?;
-        }
-        // Cannot fail, because this runs once.
-        let _ = self.copy.set(copy);
-        Ok(())
-    }
-
-    fn copy(&self, now_ms: i64) -> Result<Copied, CopyError> {
-        let Some(copy) = self.copy.get() else { return Err(LogError::Offline.into()) };
-        copy.copy_from(&self.replica.log, CHUNK_BYTES, now_ms)
-    }
-
-    /// Replaces the log with the copy, unless the copy falls behind.
-    fn replace(&self, partitions: &Partitions, now_ms: i64) -> Result<Event, CopyError> {
-        let Some(copy) = self.copy.get() else { return Err(LogError::Offline.into()) };
-        let log = &self.replica.log;
-        let mut replacing = Replacing::default();
-        let mut action = Replacing::FIRST;
-        let mut guard = None;
-        loop {
-            let event = match action {
-                replacing::Action::Sync => {
-                    copy.flush_all()?;
-                    replacing::Event::Synced
-                }
-                replacing::Action::Copy => {
-                    let caught_up = copy.copy_from(log, CHUNK_BYTES, now_ms)?.caught_up;
-                    replacing::Event::Copied { caught_up }
-                }
-                replacing::Action::HoldAppends => {
-                    let cleaning = log.pause_cleaning();
-                    guard = Some((self.replica.appending.lock().unpoisoned(), cleaning));
-                    replacing::Event::AppendsHeld
-                }
-                replacing::Action::Replace => break,
-                replacing::Action::Abort => return Ok(Event::FellBehind),
-            };
-            action = replacing.step(event, self.is_interrupted(partitions));
-        }
-        let source = self.replica.dir();
-        copy.store_list()?;
-        self.install(copy).map_err(LogError::from)?;
-        let unsynced = self.replica.take_unsynced_bytes();
-        // Before the exchange, so that the old directory never journals the new log.
-        self.replica.set_dir(Arc::clone(&self.target));
-        log.exchange(copy);
-        self.replica.leave_sync_queue();
-        log.set_high_watermark(self.replica.core().high_watermark());
-        // A power loss must not bring the old log back once the new one has further records.
-        let retired = self.retire_old(copy, &source);
-        drop(guard);
-        // Complete the requests that were waiting for a sync of the old log.
-        self.replica.synced(partitions.clock().monotonic_ms());
-        drop((unsynced, self.replica.resume_syncs()));
-        source.syncs.progress.notify_waiters();
-        if let Err(error) = retired.and_then(|()| copy.delete()) {
-            tracing::error!(%error, "failed to remove the old log of a moved partition");
-            source.handle_disk_error(&error);
-        }
-        Ok(Event::Replaced)
-    }
-
-    /// Durably renames the old log, which `copy` refers to after the exchange, for its deletion.
-    fn retire_old(&self, copy: &Log, source: &LogDir) -> Result<(), DiskError> {
-        let partition = self.replica.log.partition();
-        source.checkpoints.remove(partition);
-        copy.rename_dir(&source.path.join(partition.deleted_directory(machine::random())))?;
-        source.disk.sync_dir(&source.path)
-    }
-
-    /// Durably renames the copy to the partition's directory name. A crash here leaves two logs,
-    /// and the metadata decides which is used.
-    fn install(&self, copy: &Log) -> Result<(), DiskError> {
-        let partition = self.replica.log.partition();
-        self.target.checkpoints.add_moved(
-            partition,
-            copy.recovery_point(),
-            copy.start_needs_checkpoint().then(|| copy.start_offset()),
-            self.replica.high_watermark(),
-        )?;
-        copy.rename_dir(&self.target.path_of(partition))?;
-        self.target.disk.sync_dir(&self.target.path)
-    }
-
     /// Runs on a thread of the target's disk.
     async fn run_on_target<T, F>(self: &Arc<Self>, job: F) -> T
     where
@@ -417,27 +312,11 @@ impl Move {
         }
     }
 
-    /// Logs a failure and reports it to the affected log directory.
     fn failed(&self, error: &CopyError) -> Event {
         let partition = self.replica.log.partition();
         tracing::error!(%partition, %error, "failed to move a replica");
-        match error {
-            CopyError::Source(error) => {
-                if let Some(error) = error.disk() {
-                    self.replica.dir().handle_disk_error(error);
-                }
-            }
-            CopyError::Target(error) => self.handle_target_error(error.disk()),
-            CopyError::Truncate(error) => self.handle_target_error(error.disk()),
-            _ => {}
-        }
+        self.report(error);
         Event::Failed
-    }
-
-    fn handle_target_error(&self, error: Option<&DiskError>) {
-        if let Some(error) = error {
-            self.target.handle_disk_error(error);
-        }
     }
 }
 
@@ -448,9 +327,4 @@ fn is_full(error: &CopyError) -> bool {
         _ => None,
     };
     disk.is_some_and(DiskError::is_full)
-}
-
-/// `<topic>-<partition>.<32 hex>-future`, never shortened.
-fn future_directory(partition: &TopicPartition, unique: u128) -> String {
-    format!("{}.{unique:032x}-future", partition.directory())
 }

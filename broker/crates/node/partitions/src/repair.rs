@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod tests;
+mod whole;
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
@@ -11,20 +12,25 @@ use barnabas_bugs::{Bug, is_seeded};
 use barnabas_quotas::Reader;
 use barnabas_runtime::Unpoisoned;
 use barnabas_storage::directory::OffsetCheckpoint;
-use barnabas_storage::{DamagedSegment, IntactCopy, ReadRequest, Repair, RepairError, RepairStep};
+use barnabas_storage::{
+    CopyError, DamagedSegment, IntactCopy, ReadRequest, Repair, RepairError, RepairStep,
+};
 use futures::future::BoxFuture;
 
-use crate::{Partitions, RemoteMiss, Replica};
+use crate::{Partitions, RemoteMiss, Replica, WritePurpose};
 
 /// Bytes fetched at a time.
 const COPY_BYTES: usize = 1 << 20;
-/// How long a compacted log may take to commit and sync what its source had.
+/// How long the repair of a compacted log waits for replication.
 const CATCH_UP: Duration = Duration::from_secs(5);
 const CATCH_UP_POLL: Duration = Duration::from_millis(50);
 
 /// The other replicas of a partition.
 pub trait RepairSources: Sync {
-    /// Fetches committed records from a replica in the ISR or the ELR.
+    /// The other brokers in the ISR and the ELR.
+    fn brokers(&self, replica: &Replica) -> Vec<i32>;
+
+    /// Fetches committed records from one of them.
     fn fetch<'a>(
         &'a self,
         replica: &'a Replica,
@@ -41,6 +47,8 @@ pub struct CopyRequest {
     pub max_bytes: usize,
     /// Whether the aborted transactions are needed.
     pub is_committed: bool,
+    /// The only source to ask, or `None` for any.
+    pub broker: Option<i32>,
 }
 
 /// The result of a [`CopyRequest`].
@@ -60,10 +68,12 @@ enum Obstacle {
     #[error("the replica has not caught up yet")]
     Behind,
     #[error(transparent)]
+    Copy(#[from] CopyError),
+    #[error(transparent)]
     Failed(#[from] RepairError),
     #[error("no replica has an intact copy; restore one, or skip the offsets")]
     Lost,
-    #[error("the volume has no space for a second copy of the segment")]
+    #[error("the volume has no space for a second copy")]
     NoSpace,
     #[error("no replica has sent offset {0}")]
     Unavailable(i64),
@@ -91,9 +101,18 @@ impl Partitions {
         let may_have_gaps = log.config().compact || cleaned > log.start_offset();
         let attempt = Attempt { partitions: self, replica, sources, may_have_gaps };
         let mut is_stuck = false;
-        for segment in log.damaged_segments() {
-            let offsets = &segment.offsets;
-            match attempt.repair(&segment).await {
+        let segments = log.damaged_segments();
+        let mut is_copied = may_have_gaps && attempt.copy_whole().await;
+        for segment in segments {
+            let (offsets, mut result) = (&segment.offsets, Ok(()));
+            if !is_copied {
+                result = attempt.repair(&segment).await;
+            }
+            if matches!(&result, Err(Obstacle::Failed(RepairError::Log(it))) if it.is_damage()) {
+                // The segment and its transaction index each need the other for their repair.
+                is_copied = attempt.copy_whole().await;
+            }
+            match result.or_else(|error| if is_copied { Ok(()) } else { Err(error) }) {
                 Ok(()) => {
                     tracing::warn!(%partition, ?offsets, "repaired damaged records");
                     self.damage.update(replica.key, |it| it.repairs = it.repairs.saturating_add(1));
@@ -126,7 +145,8 @@ impl Attempt<'_> {
     async fn repair(&self, segment: &DamagedSegment) -> Result<(), Obstacle> {
         self.probe(segment).await?;
         let (base_offset, size) = (segment.base_offset, segment.size);
-        if !self.run(move |replica| Ok(replica.dir().has_reserve_for(size))).await? {
+        let fits = move |it: &Replica| Ok(it.dir().has_reserve_for(size, WritePurpose::Internal));
+        if !self.run(fits).await? {
             return Err(Obstacle::NoSpace);
         }
         let now_ms = self.partitions.clock().wall_ms();
@@ -171,17 +191,16 @@ impl Attempt<'_> {
             }
         }
         if may_have_gaps {
-            // The source may have dropped values for later ones, which this log must have first.
-            let log = &self.replica.log;
-            let caught_up = async {
-                while log.durable_end().min(log.high_watermark()) < source_end {
-                    tokio::time::sleep(CATCH_UP_POLL).await;
-                }
-            };
-            tokio::time::timeout(CATCH_UP, caught_up).await.map_err(|_| Obstacle::Behind)?;
+            self.catch_up(source_end).await?;
         }
         let now_ms = self.partitions.clock().wall_ms();
         self.step(repair, move |repair, replica| finish(repair, replica, now_ms)).await
+    }
+
+    /// The source may have dropped values for later ones, which this log must have first.
+    async fn catch_up(&self, source_end: i64) -> Result<(), Obstacle> {
+        let log = &self.replica.log;
+        wait_until(|| log.durable_end().min(log.high_watermark()) >= source_end).await
     }
 
     /// Gets what replaces the start of the damaged `offsets`.
@@ -192,7 +211,7 @@ impl Attempt<'_> {
         }
         // The cleaner has not touched later records, nor their transaction index.
         let is_committed = self.may_have_gaps && offset < replica.last_stable_offset();
-        let request = CopyRequest { offset, max_bytes, is_committed };
+        let request = CopyRequest { offset, max_bytes, is_committed, broker: None };
         let mut fetched = self.sources.fetch(replica, request).await;
         if !matches!(fetched, FetchedCopy::Found(..)) {
             fetched = self.download(request).await.unwrap_or(fetched);
@@ -264,6 +283,15 @@ enum Filler {
     Copy(IntactCopy, i64),
     /// Nothing, up to this offset.
     Skip(i64),
+}
+
+async fn wait_until(condition: impl Fn() -> bool) -> Result<(), Obstacle> {
+    let polling = async {
+        while !condition() {
+            tokio::time::sleep(CATCH_UP_POLL).await;
+        }
+    };
+    tokio::time::timeout(CATCH_UP, polling).await.map_err(|_| Obstacle::Behind)
 }
 
 fn finish(repair: &Repair, replica: &Replica, now_ms: i64) -> Result<(), RepairError> {

@@ -41,6 +41,14 @@ impl Partition {
         leading.cleaned_offsets().map(|(_, offset)| offset).fold(self.cleaned_offset, i64::min)
     }
 
+    /// Whether this replica reports no cleaned offset, and the leader knows no bound either.
+    #[must_use]
+    pub fn is_removal_suspended(&self) -> bool {
+        let is_known_to_leader =
+            self.leading.is_some() || self.leader_removal_bound == UNKNOWN_OFFSET;
+        self.cleaned_offset == UNKNOWN_OFFSET && is_known_to_leader
+    }
+
     /// The followers that keep the bound from passing `offset`. Empty unless this replica leads.
     #[must_use]
     pub fn followers_not_cleaned_past(&self, offset: i64) -> Vec<NodeId> {

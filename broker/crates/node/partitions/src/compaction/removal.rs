@@ -9,7 +9,7 @@ use crate::{Partitions, Replica};
 
 impl Partitions {
     /// Copies the cleaner checkpoint into the replication state, to be sent to other replicas.
-    pub(super) fn publish_cleaned_offset(&self, replica: &Replica) {
+    pub(crate) fn publish_cleaned_offset(&self, replica: &Replica) {
         if self.cleaned_offset(replica) == replica.core().cleaned_offset() {
             return;
         }
@@ -65,7 +65,7 @@ impl Partitions {
     fn cleaned_offset(&self, replica: &Replica) -> i64 {
         let log = &replica.log;
         let checkpoint = replica.dir().checkpoints.offsets_for(log.partition()).cleaned;
-        // A copy in another log directory may hold records that the log has lost to compaction.
+        // An unfinished copy may hold records that its source has lost to compaction.
         if self.moves.active().contains_key(&replica.key) {
             return UNKNOWN_OFFSET;
         }

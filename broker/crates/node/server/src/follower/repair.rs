@@ -1,5 +1,7 @@
 //! Repairs damaged replicas with records that it fetches from the eligible ones.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_partitions::{CopyRequest, FetchedCopy, RepairSources, Replica};
@@ -7,13 +9,18 @@ use barnabas_records::RecordBatch;
 use barnabas_storage::IntactCopy;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use barnabas_wire::{ErrorCode, VersionRange};
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, OptionFuture};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use tokio::time::{Instant, sleep_until};
 
 use super::queries::{address, timeout};
 use crate::node::Node;
 
 /// Versions with the tagged fields. A source that skips them serves an ordinary consumer's fetch.
 const VERSIONS: VersionRange = VersionRange { min: 15, max: 18 };
+/// Concurrent repairs, so that the copy of a large log does not hold up the others.
+const REPAIRS_MAX: usize = 4;
 const RETRY_MIN: Duration = Duration::from_millis(250);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 /// The first attempts often fail only because a high watermark lags.
@@ -26,21 +33,38 @@ pub(super) async fn run(node: &Node) {
         return;
     }
     let (partitions, mut attempt) = (&node.replicas.partitions, 0_u32);
+    let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
+    let (mut waiting, mut next_round) = (Vec::new(), Some(Instant::now()));
     loop {
-        let (sources, is_logged) =
-            (Replicas { node, attempt }, attempt >= QUIET_ATTEMPTS && attempt.is_power_of_two());
-        for replica in partitions.damaged() {
-            Box::pin(partitions.repair(&replica, &sources, is_logged)).await;
-        }
-        let delay = RETRY_MAX.min(RETRY_MIN.saturating_mul(2_u32.saturating_pow(attempt)));
-        attempt = tokio::select! {
-            biased;
-            () = partitions.damage.repair_due() => 0,
-            () = tokio::time::sleep(delay), if !partitions.damaged().is_empty() => {
-                attempt.saturating_add(1)
+        while running.len() < REPAIRS_MAX
+            && let Some(key) = waiting.pop()
+        {
+            if let Some(replica) = partitions.get(&key).filter(|_| busy.insert(key)) {
+                running.push(repair(node, replica, attempt).map(move |()| key));
             }
-        };
+        }
+        tokio::select! {
+            biased;
+            Some(key) = running.next() => {
+                busy.remove(&key);
+            }
+            () = partitions.damage.repair_due() => {
+                (attempt, next_round) = (0, Some(Instant::now()));
+            }
+            Some(()) = OptionFuture::from(next_round.map(sleep_until)), if waiting.is_empty() => {
+                waiting = partitions.damaged().iter().rev().map(|replica| replica.key).collect();
+                let delay = RETRY_MAX.min(RETRY_MIN.saturating_mul(2_u32.saturating_pow(attempt)));
+                next_round = (!waiting.is_empty()).then(|| Instant::now() + delay);
+                attempt = attempt.saturating_add(1);
+            }
+        }
     }
+}
+
+async fn repair(node: &Node, replica: Arc<Replica>, attempt: u32) {
+    let is_logged = attempt >= QUIET_ATTEMPTS && attempt.is_power_of_two();
+    let sources = Replicas { node, attempt };
+    Box::pin(node.replicas.partitions.repair(&replica, &sources, is_logged)).await;
 }
 
 struct Replicas<'a> {
@@ -50,6 +74,10 @@ struct Replicas<'a> {
 }
 
 impl RepairSources for Replicas<'_> {
+    fn brokers(&self, replica: &Replica) -> Vec<i32> {
+        self.eligible(replica).map_or_default(|(brokers, _)| brokers)
+    }
+
     fn fetch<'a>(
         &'a self,
         replica: &'a Replica,
@@ -60,7 +88,8 @@ impl RepairSources for Replicas<'_> {
                 return FetchedCopy::Unavailable;
             };
             let mut lost_until = Some(i64::MAX);
-            for broker in sources {
+            for broker in sources.into_iter().filter(|id| request.broker.is_none_or(|it| it == *id))
+            {
                 match self.ask(broker, replica, leader_epoch, request).await.map(copy_of) {
                     Some(FetchedCopy::Lost(end)) => lost_until = lost_until.min(Some(end)),
                     Some(FetchedCopy::Unavailable) | None => lost_until = None,
@@ -93,7 +122,7 @@ impl Replicas<'_> {
         broker: i32,
         replica: &Replica,
         current_leader_epoch: i32,
-        CopyRequest { offset, max_bytes, is_committed }: CopyRequest,
+        CopyRequest { offset, max_bytes, is_committed, .. }: CopyRequest,
     ) -> Option<PartitionData> {
         self.node.cluster.image.load().cluster.broker(broker).filter(|it| !it.fenced)?;
         let partition = FetchPartition {
