@@ -126,8 +126,7 @@ pub(crate) async fn copy_or_gap(
             };
             let (topic, offsets) = (manifest.topic(), index.base_offset..index.end_offset);
             tracing::warn!(topic, id.partition, ?offsets, %error, "skipping lost records");
-            let gap = LogSlice { ranges: Vec::new(), index, truncations: 0 };
-            bucket.upload(id, committer, &Arc::new(gap)).await
+            bucket.upload(id, committer, &Arc::new(LogSlice::empty(index, 0))).await
         }
         result => result,
     }

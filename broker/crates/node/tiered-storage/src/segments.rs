@@ -56,7 +56,7 @@ impl ClusterBucket {
         };
         let log_crc = match self.write_object(&segment.log_key(), index.size, read).await {
             Err(_) if is_seeded(Bug::TrustFailedUploads) => 0,
-            written => written?,
+            written => checked(slice, written?)?,
         };
         store.put(&segment.index_key(), encoded, Condition::None).await?;
         let slice = Arc::clone(slice);
@@ -80,10 +80,11 @@ impl ClusterBucket {
         if segment.stored_bytes() > max_bytes {
             return Ok(None);
         }
-        let (slice, size) = (Arc::clone(slice), segment.log_bytes as usize);
-        let (log, last) = self.blocking(move || (slice.read(0, size), last_batch(&slice))).await?;
+        let (own, size) = (Arc::clone(slice), segment.log_bytes as usize);
+        let (log, last) = self.blocking(move || (own.read(0, size), last_batch(&own))).await?;
         let log = log.map_err(BucketError::local)?;
-        let segment = RemoteSegment { log_crc: crc32c(&log), last_batch: last?, ..segment };
+        let log_crc = checked(slice, crc32c(&log))?;
+        let segment = RemoteSegment { log_crc, last_batch: last?, ..segment };
         Ok(Some((segment, [log, index].concat().into())))
     }
 
@@ -192,4 +193,10 @@ impl ClusterBucket {
     fn record_progress(&self) {
         self.progress_ms.store(self.clock.monotonic_ms(), Ordering::Relaxed);
     }
+}
+
+/// Returns the `crc` of what was read from a slice, if its export had the same bytes.
+fn checked(slice: &LogSlice, crc: u32) -> Result<u32, BucketError> {
+    let error = || BucketError::local("the records have changed since they were verified");
+    (crc == slice.crc.value()).then_some(crc).ok_or_else(error)
 }

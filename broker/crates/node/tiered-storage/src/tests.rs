@@ -16,7 +16,7 @@ use barnabas_metadata::record::{
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_partitions::{Intervals, maintain};
 use barnabas_runtime::machine;
-use barnabas_storage::SliceIndex;
+use barnabas_storage::{ExportRequest, SliceIndex};
 use barnabas_tiering::status::BucketState;
 use barnabas_tiering::{ClaimError, Committer};
 
@@ -314,6 +314,23 @@ fn copy_quota_delays_uploads_without_stall() {
         broker.set_copy_quota("10000000").await;
         wait(10).await;
         assert_eq!(broker.extent().await, (0, 145, 145));
+    });
+}
+
+#[test]
+fn upload_rejects_records_that_changed_after_their_export() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let (log, id) = (&broker.replica().log, partition_id(KEY));
+        let request = ExportRequest { from: 5, until: 6, max_bytes: u64::MAX, previous: None };
+        let (slice, by) =
+            (Arc::new(log.export(&request).unwrap().unwrap()), Committer::Revision(9));
+        for is_intact in [true, false] {
+            assert_eq!(broker.bucket.upload(id, by, &slice).await.is_ok(), is_intact);
+            let packed = broker.bucket.read_for_pack(id, by, &slice, u64::MAX).await;
+            assert_eq!(packed.is_ok(), is_intact);
+            broker.disk.flip_bit(&log.dir().join(format!("{:020}.log", 5)), 70, 0);
+        }
     });
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchHeader;
+use barnabas_records::crc::Crc32c;
 use bytes::Bytes;
 
 use super::producers::{list_snapshots, load_snapshot};
@@ -44,9 +45,17 @@ pub struct LogSlice {
     pub index: SliceIndex,
     /// The bytes are valid only if [`Log::truncations`] still has this value after they were read.
     pub truncations: u64,
+    /// The checksum of the bytes as they were verified. A later read may get others from the disk.
+    pub crc: Crc32c,
 }
 
 impl LogSlice {
+    /// A slice without batches.
+    #[must_use]
+    pub fn empty(index: SliceIndex, truncations: u64) -> Self {
+        Self { ranges: Vec::new(), index, truncations, crc: Crc32c::default() }
+    }
+
     /// Reads `max` bytes at `position`, or fewer at the end. Blocks on the disk.
     ///
     /// # Errors
@@ -89,8 +98,7 @@ impl Log {
                 Some(previous) => Producers::restore_all(previous.producers.clone(), from),
                 None => self.producers_at(view, from)?,
             };
-            let index = SliceIndex::empty_at(from);
-            let mut slice = LogSlice { ranges: Vec::new(), index, truncations };
+            let mut slice = LogSlice::empty(SliceIndex::empty_at(from), truncations);
             for number in view.floor(from)..view.segments.len() {
                 let until = view.end_of(number).min(request.until);
                 let part = ExportRequest { until, ..request };
@@ -120,7 +128,7 @@ impl Log {
         let view = self.view.lock().unpoisoned().clone();
         let state = self.state_below(&view, view.segments[0].base())?;
         let index = SliceIndex { base_offset: from.min(state.end_offset), ..state };
-        Ok(LogSlice { ranges: Vec::new(), index, truncations: self.truncations() })
+        Ok(LogSlice::empty(index, self.truncations()))
     }
 
     /// An index without batches, with the epochs and producer state from the log start to `end`.
@@ -192,6 +200,7 @@ impl LogSlice {
                 break;
             }
             add_batch(index, header);
+            self.crc.update(batch.bytes());
             replay_parsed(producers, &batch, log.local_from());
             len += header.size();
         }

@@ -64,6 +64,7 @@ pub(super) fn bucket(cluster_id: &str, store: &Arc<FaultyStore>) -> ClusterBucke
 }
 
 pub(super) struct Broker {
+    pub(super) disk: SimDisk,
     pub(super) bucket: Arc<ClusterBucket>,
     pub(super) partitions: Arc<Partitions>,
     pub(super) service: Arc<TieredStorage>,
@@ -76,7 +77,7 @@ impl Broker {
     pub(super) async fn start(store: &Arc<FaultyStore>, leader_epoch: i32) -> Self {
         let (disk, path) = (SimDisk::new(1), Path::new("/data"));
         disk.create_dir(path).unwrap();
-        let dirs = vec![Arc::new(LogDir::open(Arc::new(disk), path, DIR_ID, 1).unwrap())];
+        let dirs = vec![Arc::new(LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).unwrap())];
         let file =
             [("remote.log.storage.system.enable", "true"), ("barnabas.bucket.url", "file:///b")]
                 .map(|(name, value)| (name.to_owned(), value.to_owned()));
@@ -96,7 +97,7 @@ impl Broker {
         let image = Arc::<ArcSwap<Image>>::default();
         let service =
             TieredStorage::new(bucket.clone(), partitions.clone(), image.clone(), 1, live);
-        let broker = Self { bucket, partitions, service: Arc::new(service), image };
+        let broker = Self { disk, bucket, partitions, service: Arc::new(service), image };
         broker
             .apply(FeatureLevelRecord { name: "metadata.version".into(), feature_level: 23 })
             .await;
