@@ -194,7 +194,19 @@ impl Cursor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::KEY;
+    use crate::fixture::{KEY, leader, record};
+
+    #[tokio::test]
+    async fn pass_resumes_at_the_stored_cursor() {
+        let (partitions, replica) = leader(&[1]).await;
+        for _ in 0..3 {
+            replica.produce(&record(), true, true, partitions.clock().as_ref()).unwrap();
+        }
+        let dir = replica.dir();
+        Cursor { started_ms: 0, next: Some(((true, KEY), 2)) }.store(&dir).await;
+        pass(&partitions, &dir, Cursor::load(&dir).await.unwrap(), START_DELAY).await;
+        assert_eq!(partitions.metrics.damage.scrubbed_bytes.get(), record().len() as u64);
+    }
 
     #[test]
     fn cursor_survives_its_file_and_a_torn_one_starts_a_new_pass() {

@@ -104,6 +104,15 @@ impl Log {
                 let next_offset = view.segments.get(index + 1).map(|next| next.base());
                 return Ok(Scrubbed { bytes: 0, next_offset });
             };
+            if first.position == 0 && index + 1 < view.segments.len() {
+                // The segment can restore its transaction index only while it is intact itself.
+                let offsets = (offset, offset);
+                let checked =
+                    self.collect_aborted(view, index, ReadMode::Exact, offsets, &mut vec![]);
+                if let Err(WalkError::Disk(error)) = checked {
+                    return Err(error.into());
+                }
+            }
             let file = segment.uncached_file().map_err(WalkError::from);
             let file = self.explain(segment, ReadMode::Exact, file)?;
             let start = Boundary { position: first.position, ..segment.start() };

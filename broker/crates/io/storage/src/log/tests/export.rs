@@ -25,7 +25,8 @@ fn base_offsets(bytes: Bytes) -> Vec<i64> {
 /// Twelve offsets of overlapping transactions in three segments, with the producer state after
 /// each offset. Producer 1 aborts at offsets 2, 6 and 10.
 fn transactions(disk: &SimDisk) -> (Log, Vec<Vec<crate::ProducerEntry>>) {
-    let (log, mut states) = (open_sim(disk, options(DIR)), Vec::new());
+    let options = OpenOptions { marker: Some(crate::Marker::from_random(1)), ..options(DIR) };
+    let (log, mut states) = (open_sim(disk, options), Vec::new());
     for offset in 0..12 {
         let id = i64::from(1 + offset % 2);
         if offset % 4 < 2 {
@@ -116,6 +117,21 @@ fn rejects_corrupt_batch() {
     let (log, _) = transactions(&disk);
     disk.flip_bit(&Path::new(DIR).join("00000000000000000005.log"), 70, 0);
     assert!(matches!(log.export(&request(0, 12)), Err(ReadError::Corrupt { .. })));
+}
+
+#[test]
+fn scrub_rebuilds_a_transaction_index() {
+    let disk = SimDisk::new(0);
+    let (log, _) = transactions(&disk);
+    log.flush_all().unwrap();
+    log.store_list().unwrap();
+    log.release().unwrap();
+    let path = Path::new(DIR).join("00000000000000000005.txnindex");
+    let read = || crate::disk::read_file(&disk, &path, 1 << 10).unwrap();
+    let intact = read();
+    disk.flip_bit(&path, 9, 0);
+    super::damage::scrub(&log);
+    assert_eq!(read(), intact);
 }
 
 #[test]
