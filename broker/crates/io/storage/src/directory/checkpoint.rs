@@ -9,6 +9,9 @@ const VERSION: &str = "0";
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CheckpointError {
+    /// The entries differ from those that were written.
+    #[error("the checksum does not match")]
+    Checksum,
     /// The second line is not the number of lines that follow.
     #[error("the count does not match the entries")]
     Count,

@@ -1,8 +1,13 @@
 //! Checkpoints that map partitions to offsets.
+//!
+//! The format has no checksum, so the first entry carries one in place of its offset, as a number
+//! below -1. The real entry follows, and replaces it for Apache Kafka and earlier releases.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+
+use barnabas_records::crc::Crc32c;
 
 use super::checkpoint::{self, CheckpointError};
 use super::name::TopicPartition;
@@ -68,26 +73,47 @@ impl OffsetCheckpoint {
 fn parse(content: &[u8]) -> Result<Offsets, CheckpointError> {
     // Consecutive entries of a topic share its name.
     let mut topic: Arc<str> = Arc::default();
-    let entries = checkpoint::entries(content)?.enumerate().map(|(number, line)| {
-        let malformed = CheckpointError::Malformed { entry: number };
-        let mut fields = line.split_whitespace();
-        let fields: [Option<&str>; 4] = std::array::from_fn(|_| fields.next());
-        let [Some(name), Some(partition), Some(offset), None] = fields else {
-            return Err(malformed);
-        };
-        let (Ok(partition), Ok(offset)) = (partition.parse::<i32>(), offset.parse::<i64>()) else {
-            return Err(malformed);
-        };
-        if &*topic != name {
-            topic = name.into();
-        }
-        Ok((TopicPartition { topic: Arc::clone(&topic), partition }, offset))
-    });
-    entries.collect()
+    let mut entries = checkpoint::entries(content)?
+        .enumerate()
+        .map(|(number, line)| {
+            let malformed = CheckpointError::Malformed { entry: number };
+            let mut fields = line.split_whitespace();
+            let fields: [Option<&str>; 4] = std::array::from_fn(|_| fields.next());
+            let [Some(name), Some(partition), Some(offset), None] = fields else {
+                return Err(malformed);
+            };
+            let (Ok(partition), Ok(offset)) = (partition.parse::<i32>(), offset.parse::<i64>())
+            else {
+                return Err(malformed);
+            };
+            if &*topic != name {
+                topic = name.into();
+            }
+            Ok((TopicPartition { topic: Arc::clone(&topic), partition }, offset))
+        })
+        .peekable();
+    let stored = entries.next_if(|entry| matches!(entry, Ok((_, ..-1)))).transpose()?;
+    let offsets: Offsets = entries.collect::<Result<_, _>>()?;
+    if stored.is_some_and(|(_, stored)| stored != checksum(&offsets)) {
+        return Err(CheckpointError::Checksum);
+    }
+    Ok(offsets)
+}
+
+fn checksum(offsets: &Offsets) -> i64 {
+    let mut crc = Crc32c::default();
+    for (at, offset) in offsets {
+        crc.update(at.topic.as_bytes());
+        crc.update(&at.partition.to_be_bytes());
+        crc.update(&offset.to_be_bytes());
+    }
+    -2 - i64::from(crc.value())
 }
 
 fn render(offsets: &Offsets) -> String {
+    let first = offsets.keys().next().map(|at| (at, checksum(offsets)));
+    let entries = first.into_iter().chain(offsets.iter().map(|(at, offset)| (at, *offset)));
     checkpoint::render(
-        offsets.iter().map(|(at, offset)| format!("{} {} {offset}", at.topic, at.partition)),
+        entries.map(|(at, offset)| format!("{} {} {offset}", at.topic, at.partition)),
     )
 }

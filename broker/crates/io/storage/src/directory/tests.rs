@@ -56,14 +56,26 @@ fn deleted_directory_names_fit_name_max() {
 }
 
 #[test]
-fn offset_checkpoint_matches_kafka_format() {
+fn offset_checkpoint_has_kafka_format_and_a_checksum() {
     let disk = disk_with("other", b"");
     let offsets =
         Offsets::from([(TopicPartition::new("a.b-c", 3), 12), (TopicPartition::new("z", 0), 0)]);
     let checkpoint = OffsetCheckpoint::RecoveryPoint;
     checkpoint.store(&disk, Path::new("/d"), &offsets).unwrap();
-    assert_eq!(text(&disk, checkpoint.file_name()), "0\n2\na.b-c 3 12\nz 0 0\n");
-    assert_eq!(checkpoint.load(&disk, Path::new("/d")).unwrap(), Some(offsets));
+    let text = text(&disk, checkpoint.file_name());
+    assert!(
+        text.starts_with("0\n3\na.b-c 3 -") && text.ends_with("\na.b-c 3 12\nz 0 0\n"),
+        "{text}"
+    );
+    let load = || checkpoint.load(&disk, Path::new("/d")).unwrap();
+    assert_eq!(load().as_ref(), Some(&offsets));
+    for bit in 0..8 * text.len() {
+        let path = Path::new("/d").join(checkpoint.file_name());
+        let flip = || disk.flip_bit(&path, bit as u64 / 8, (bit % 8) as u8);
+        flip();
+        assert!(load().is_none_or(|loaded| loaded == offsets), "bit {bit}");
+        flip();
+    }
 }
 
 #[test]

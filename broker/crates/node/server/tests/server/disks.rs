@@ -570,15 +570,12 @@ async fn clamps_recovery_point_to_log_end_at_startup() {
     drop(replica);
     let disk = broker.stop().await;
     let path = Path::new("/b/recovery-point-offset-checkpoint");
-    let checkpoint = |offset: i64| format!("0\n1\nt {partition} {offset}\n").into_bytes();
     let file = disk.open(path, OpenMode::Truncate).unwrap();
-    file.write_at(&[IoSlice::new(&checkpoint(9))], 0).unwrap();
+    file.write_at(&[IoSlice::new(format!("0\n1\nt {partition} 9\n").as_bytes())], 0).unwrap();
 
     let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
-    let file = broker.disk.open(path, OpenMode::Read).unwrap();
-    let mut stored = checkpoint(0);
-    file.read_at(&mut stored, 0).unwrap();
-    assert_eq!(stored, checkpoint(1));
+    let stored = OffsetCheckpoint::RecoveryPoint.load(&broker.disk, Path::new("/b")).unwrap();
+    assert_eq!(stored, Some([(TopicPartition::new("t", partition), 1)].into()));
     broker.stop().await;
 }
 
@@ -603,9 +600,8 @@ async fn startup_moves_recovery_point_past_kafka_compaction_gap() {
     disk.remove_file(Path::new("/a/.kafka_cleanshutdown")).unwrap();
 
     let broker = DiskBroker::start_on(disk.restart(CrashKind::Kill, 1), &["/a"]).await;
-    let path = Path::new("/a/recovery-point-offset-checkpoint");
-    let mut stored = *b"0\n1\nt 0 0\n";
-    broker.disk.open(path, OpenMode::Read).unwrap().read_at(&mut stored, 0).unwrap();
-    assert_eq!(&stored, b"0\n1\nt 0 3\n", "the next recovery would truncate the log at the gap");
+    let stored = OffsetCheckpoint::RecoveryPoint.load(&broker.disk, Path::new("/a")).unwrap();
+    let expected = Some([(TopicPartition::new("t", 0), 3)].into());
+    assert_eq!(stored, expected, "the next recovery would truncate the log at the gap");
     broker.stop().await;
 }

@@ -20,9 +20,9 @@ const DERIVED: [&str; 3] = [".index", ".timeindex", ".snapshot"];
 /// A kind of file loss or corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FileFault {
-    /// Indexes or producer snapshots are missing or truncated.
+    /// Indexes or producer snapshots are missing, truncated or have a flipped bit.
     DerivedFiles,
-    /// A checkpoint file of a log directory is missing or truncated.
+    /// A checkpoint file of a log directory is missing, truncated or has a flipped bit.
     Checkpoint,
     /// The active segment of a partition is missing after a crash.
     ActiveSegment,
@@ -96,6 +96,7 @@ impl FileFault {
             Self::DerivedFiles | Self::Checkpoint if size > 0 && random.chance(0.5) => {
                 disk.open(path, OpenMode::Write).ok()?.truncate(random.within(0..size)).ok()
             }
+            Self::DerivedFiles | Self::Checkpoint if random.chance(0.5) => flip_below(size),
             Self::MetadataSnapshotBit => flip_below(size),
             Self::MetadataLogBit => {
                 let bytes = read_file(disk, path, SEGMENT_MAX).ok()??;

@@ -61,7 +61,7 @@ async fn consumers_get_newest_value_of_each_key_from_any_offset() {
         server.node.replicas.partitions.dirs()[0].path.join("cleaner-offset-checkpoint");
     until("compaction", async || checkpoint.exists()).await;
     let text = std::fs::read_to_string(checkpoint).unwrap();
-    assert!(text.starts_with(&format!("0\n1\n{TOPIC} 0 ")), "{text}");
+    assert!(text.starts_with(&format!("0\n2\n{TOPIC} 0 ")), "{text}");
     let all = consume(&mut client, 0, 0).await;
     assert!(all.len() < 20, "{all:?}");
     assert_eq!(all[0], (7, "7".to_owned()));
