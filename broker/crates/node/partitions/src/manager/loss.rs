@@ -87,6 +87,13 @@ pub(super) fn unidentified_action(
     }
 }
 
+/// Whether a stored topic id is the `expected` one with a wrong character. Ids are random, so those
+/// of two topics are never that close.
+pub(super) fn is_damaged_id(stored: Uuid, expected: Uuid) -> bool {
+    let (stored, expected) = (stored.to_string(), expected.to_string());
+    stored.bytes().zip(expected.bytes()).filter(|(a, b)| a != b).count() == 1
+}
+
 /// Whether the controller may elect the broker without an unclean election being allowed.
 pub(super) fn is_cleanly_electable(partition: &PartitionImage, me: i32) -> bool {
     [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|set| set.contains(&me))

@@ -20,7 +20,8 @@ use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
 use super::loss::{
-    Loss, LossAction, is_cleanly_electable, loss_action, tail_action, unidentified_action,
+    Loss, LossAction, is_cleanly_electable, is_damaged_id, loss_action, tail_action,
+    unidentified_action,
 };
 use super::removal::purge_checkpoints;
 use super::{Partitions, role_of};
@@ -600,6 +601,7 @@ fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<ScannedDir>, OpenE
     // Check even without a claim, because removing an earlier log may have failed.
     let found = job.found.as_ref().map_or(target, |claim| &claim.path);
     let metadata = PartitionMetadata::load(disk, found)?;
+    let metadata = metadata.filter(|it| !is_damaged_id(it.topic_id, job.key.topic));
     let is_stray = match metadata {
         Some(metadata) => metadata.topic_id != job.key.topic,
         None if is_seeded(Bug::SkipTopicIdSync) => false,

@@ -159,6 +159,17 @@ async fn missing_first_segment_is_damage_and_never_raises_log_start() {
 }
 
 #[tokio::test]
+async fn eligible_log_survives_a_flipped_topic_id() {
+    let disk = stopped_with_segments().await;
+    disk.flip_bit(&Path::new(DIR).join("t-0/partition.metadata"), 25, 0);
+    let partitions = start(&disk, Vec::new());
+    partitions.set_started();
+    apply(&partitions, DIR_ID, &[1]).await;
+    let log = &partitions.get(&KEY).unwrap().log;
+    assert_eq!((log.end_offset(), log.topic_id()), (3, Some(KEY.topic)));
+}
+
+#[tokio::test]
 async fn keeps_compaction_gap_without_checkpoints() {
     let dir = Path::new(DIR);
     let checkpoint = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
