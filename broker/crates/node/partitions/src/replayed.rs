@@ -80,6 +80,11 @@ impl OldJournals {
         self.journals.lock().unpoisoned().replay(partition, synced, true)
     }
 
+    /// See [`Replayed::highest_end`].
+    pub(super) fn highest_end(&self, partition: &TopicPartition) -> i64 {
+        self.journals.lock().unpoisoned().highest_end(partition)
+    }
+
     /// The partitions with entries; `None` once the journals are removed.
     pub(super) fn partitions(&self) -> Option<BTreeSet<TopicPartition>> {
         let journals = self.journals.lock().unpoisoned();

@@ -176,6 +176,12 @@ impl Replayed {
         Ok(Some(log.bounds))
     }
 
+    /// The highest end among the logs of this name, or 0. Needs no partition directory.
+    #[must_use]
+    pub fn highest_end(&self, partition: &TopicPartition) -> i64 {
+        self.logs.get(partition).into_iter().flatten().map(|log| log.bounds.end).fold(0, i64::max)
+    }
+
     /// Durably removes the journals. Every log in them must have stored its list, or be gone.
     ///
     /// # Errors

@@ -14,9 +14,9 @@ use crate::segment::{AppendFailure, RecoverError, WalkError};
 #[non_exhaustive]
 pub enum LogError {
     /// Synced data is corrupt. The log is left unchanged, since the rest may be valid.
-    #[error("the log in {} is corrupt at position {position}: {reason}", dir.display())]
+    #[error("{} is corrupt at position {position}: {reason}", dir.display())]
     Corrupt {
-        /// Directory of the partition.
+        /// The segment if it is known, or else the partition directory.
         dir: PathBuf,
         /// Byte position in the segment.
         position: u64,

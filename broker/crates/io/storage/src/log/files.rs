@@ -52,6 +52,12 @@ impl ScannedDir {
         self.marker.as_ref()?.list.as_ref()
     }
 
+    /// Whether this release was the last to open the log.
+    #[must_use]
+    pub fn has_marker(&self) -> bool {
+        self.marker.is_some()
+    }
+
     /// The log end offset, if a clean shutdown has left it in the checkpoint and in the name of the
     /// newest producer snapshot. Neither has a checksum.
     pub(super) fn clean_end(&self, options: &OpenOptions) -> Option<i64> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Log, OpenOptions, ScannedDir, remote_file};
+use super::{Log, LogError, OpenOptions, ScannedDir, remote_file};
 use crate::disk::{Disk, DiskError, OpenMode, PartitionDir};
 use crate::epoch;
 use crate::marker::{Fingerprint, ListedSegment};
@@ -107,6 +107,25 @@ impl Log {
             }
         }
         Ok(())
+    }
+
+    /// Extends a log that was just opened to the `end` that it once had. The missing offsets become
+    /// damage, so that they are neither skipped nor used again.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error. The log must then be opened again.
+    pub fn keep_end(&self, end: i64, now_ms: i64) -> Result<(), LogError> {
+        let mut writer = self.writer.lock().unpoisoned();
+        let last = Arc::clone(self.view.lock().unpoisoned().active());
+        let intact = last.size();
+        last.pad()?;
+        self.producers.lock().unpoisoned().set_end(end);
+        self.roll_locked(&mut writer, end, now_ms)?;
+        drop(writer);
+        self.flush_all()?;
+        self.store_list()?;
+        Ok(self.find_known_damage(&[(last, intact)], std::iter::empty())?)
     }
 
     /// Puts an empty segment in the place of a [missing](Log::missing_segment) first one, so that

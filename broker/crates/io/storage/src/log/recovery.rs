@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_records::HEADER_LEN;
 
 use super::files::{FoundFiles, FoundSegment};
 use super::offset_marker::ABSENT;
@@ -219,7 +218,7 @@ impl<'a> Recovery<'a> {
                         Ok(())
                     },
                 )
-                .map_err(|error| LogError::from_recovery(self.partition_dir.dir(), error))?;
+                .map_err(|error| LogError::from_recovery(segment.path(), error))?;
             end = recovered.end_offset;
             index += 1;
             if recovered.truncated > 0 {
@@ -242,14 +241,12 @@ impl<'a> Recovery<'a> {
             (Err(WalkError::Invalid { .. }), Some(end)) => end,
             (found, _) => return found.map_err(|error| self.walk_error(error)),
         };
-        // The zeros keep missing batches from passing for a compaction gap.
-        let (file, size) = (segment.file()?, segment.size() + HEADER_LEN as u64);
-        file.truncate(size).and_then(|()| file.sync())?;
+        let (intact, size) = (segment.size(), segment.pad()?);
         let dir = || Arc::clone(self.partition_dir);
         let closed = Arc::new(Segment::open(dir(), segment.base(), size, segment.created_ms()));
         let active = Arc::new(Segment::create(dir(), end, self.options.now_ms)?);
         self.partition_dir.sync()?;
-        self.suspects.push((Arc::clone(&closed), segment.size()));
+        self.suspects.push((Arc::clone(&closed), intact));
         self.segments.pop();
         self.segments.extend([closed, active]);
         Ok(end)

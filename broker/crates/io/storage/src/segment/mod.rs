@@ -197,7 +197,7 @@ impl Segment {
         Walk::new(file, position, self.size()).for_reader(&self.integrity)
     }
 
-    fn path(&self) -> PathBuf {
+    pub(crate) fn path(&self) -> PathBuf {
         self.partition_dir.path(&file_name(self.base, Suffix::Log))
     }
 
@@ -287,6 +287,14 @@ impl Segment {
         state.write_indexes(&self.partition_dir)?;
         state.recent = RecentBatches::default();
         Ok(())
+    }
+
+    /// Durably appends zeros, which keep missing batches from passing for a compaction gap.
+    pub(crate) fn pad(&self) -> Result<u64, DiskError> {
+        let (file, size) = (self.file()?, self.size() + barnabas_records::HEADER_LEN as u64);
+        file.truncate(size).and_then(|()| file.sync())?;
+        self.size.store(size, Ordering::Release);
+        Ok(size)
     }
 
     /// Closes files and frees memory that an idle segment does not need.

@@ -25,6 +25,7 @@ use super::loss::{
 };
 use super::removal::purge_checkpoints;
 use super::{Partitions, role_of};
+use crate::checkpoints::Checkpointed;
 use crate::directory::Claim;
 use crate::{LogDir, PartitionKey, Replica, Settings};
 
@@ -72,6 +73,8 @@ struct OpenJob {
     is_missing: bool,
     /// The metadata assigns the replica to the lost directory.
     is_reported: bool,
+    /// A loss at the end becomes damage: nothing else can fill these offsets.
+    keeps_end: bool,
     loss_action: LossAction,
     /// Applies if the log ends too early, but not below its checkpointed recovery point.
     tail_action: LossAction,
@@ -80,6 +83,16 @@ struct OpenJob {
 }
 
 impl OpenJob {
+    /// An offset that the log has reached. For a missing log, a stale journal entry only widens
+    /// the lost range.
+    fn synced_end(&self, checkpointed: &Checkpointed) -> i64 {
+        if !self.is_missing {
+            return checkpointed.recovery_point;
+        }
+        let journaled = self.dir.old_journals.highest_end(&self.partition);
+        checkpointed.recovery_point.max(checkpointed.high_watermark).max(journaled)
+    }
+
     fn action_for(&self, loss: Loss) -> LossAction {
         match loss {
             Loss::Tail { .. } | Loss::LastSegment(_) => self.tail_action,
@@ -220,9 +233,10 @@ impl Partitions {
                 if self.unopened.record_unknown(key) {
                     let next = if *loss == Loss::Unreadable {
                         "it stays offline until another replica leads; if none can, stop the \
-                         broker, and restore or remove the partition directory"
+                         broker, and restore the partition directory, or give up the later records \
+                         by truncating the corrupt segment at the position that was logged"
                     } else if opening.image.replicas.len() == 1 {
-                        "it is the only one, and resumes with the records that are left"
+                        "it is the only one; see `barnabas partition skip-lost --help`"
                     } else {
                         "it stays offline until another replica leads; if none can, stop the \
                          broker and restore the files, or enable unclean leader election"
@@ -361,8 +375,11 @@ impl Partitions {
             load: **load,
         };
         let candidates: Vec<DirectoryCandidate> = online.iter().map(candidate).collect();
-        let preferred = self.preferred(&partition);
         let me = self.replication.node.0;
+        // The checkpoints of a lost log's directory have its offsets.
+        let is_lost = opening.directory == Some(Uuid::LOST_DIR) && opening.image.replicas == [me];
+        let former = self.dirs.iter().find(|dir| is_lost && dir.checkpoints.contains(&partition));
+        let preferred = former.map(|dir| dir.path.clone()).or(self.preferred(&partition));
         let assigned = match opening.directory.filter(|id| !id.is_reserved_dir()) {
             None => AssignedDirectory::None,
             Some(id) => {
@@ -409,11 +426,16 @@ impl Partitions {
         let is_offline =
             opening.is_unavailable || opening.directory.is_some_and(|id| !self.is_own_dir(id));
         let loss_action = self.loss_action(opening);
+        let is_missing = found.is_none() && self.had_log(opening, dir);
+        let has_other_source = opening.settings.link.is_some()
+            || opening.image.is_restored()
+            || (is_missing && opening.settings.log.is_tiered);
         OpenJob {
             key: opening.key,
             partition,
             dir: Arc::clone(dir),
-            is_missing: found.is_none() && self.had_log(opening, dir),
+            is_missing,
+            keeps_end: opening.image.replicas == [self.node_id] && !has_other_source,
             found,
             settings: Arc::clone(&opening.settings),
             now_ms: self.clock.wall_ms(),
@@ -460,7 +482,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     let dir = job.dir.path_of(&job.partition);
     let mut found = prepare_dir(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
-    if found.is_none() {
+    if found.is_none() && !(job.is_missing && job.keeps_end) {
         checkpoints.remove_durably(&job.partition)?;
     }
     let checkpointed = checkpoints.offsets_for(&job.partition);
@@ -495,7 +517,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         }
         Log::keep_start(disk, &options, scanned, base)?;
     }
-    let log = match recover(job, options, found.as_ref(), checkpointed.recovery_point) {
+    let log = match recover(job, options, found.as_ref(), job.synced_end(&checkpointed)) {
         Err(OpenError::Log(error)) if error.is_damage() => {
             tracing::error!(partition = %job.partition, %error, "failed to recover a log");
             check_loss_allowed(job, Loss::Unreadable)?;
@@ -559,8 +581,12 @@ fn recover(
     let (end, checkpoints) = (log.end_offset(), &job.dir.checkpoints);
     if end < durable {
         check_loss_allowed(job, loss(end))?;
+        // Apache Kafka can leave a recovery point beyond the end of a complete log.
+        if job.keeps_end && found.is_none_or(ScannedDir::has_marker) {
+            log.keep_end(durable, job.now_ms)?;
+        }
         log.accept_loss()?;
-        checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
+        checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, log.end_offset())?;
     }
     if needs_checkpoint && log.recovery_point() > recovery_point {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;

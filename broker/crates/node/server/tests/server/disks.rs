@@ -569,6 +569,10 @@ async fn clamps_recovery_point_to_log_end_at_startup() {
     let partition = replica.key.partition;
     drop(replica);
     let disk = broker.stop().await;
+    let dir = Path::new("/b").join(format!("t-{partition}"));
+    for marker in disk.list(&dir).unwrap().iter().filter(|it| it.name.ends_with(".deleted")) {
+        disk.remove_file(&dir.join(&marker.name)).unwrap();
+    }
     let path = Path::new("/b/recovery-point-offset-checkpoint");
     let file = disk.open(path, OpenMode::Truncate).unwrap();
     file.write_at(&[IoSlice::new(format!("0\n1\nt {partition} 9\n").as_bytes())], 0).unwrap();

@@ -152,16 +152,44 @@ async fn replica_with_data_loss_rejoins_as_follower() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sole_replica_recovers_with_remaining_records() {
-    for (why, lose, end) in LOSSES {
-        let disk = stopped(&[1]).await;
+async fn sole_replica_reuses_no_offset_that_it_knows_of() {
+    let after_crash: InjectLoss = |disk| {
+        disk.remove_file(Path::new("/a/.kafka_cleanshutdown")).unwrap();
+        remove_segment(disk, 2);
+    };
+    for (why, lose, end) in LOSSES.into_iter().chain([("crash", after_crash, 2)]) {
+        let mut disk = stopped(&[1]).await;
         lose(&disk);
-        let broker = start(&disk).await;
-        broker.until(|image| partition(image).leader == 1).await;
-        let produced = broker.produce(&broker.in_dir("/a")).unwrap();
-        assert_eq!(produced.info.first_offset, end, "{why}");
-        broker.stop().await;
+        let known = if ["crash", "partition directory"].contains(&why) { 3 } else { end };
+        for next in known..known + 2 {
+            let broker = start(&disk).await;
+            broker.until(|image| partition(image).leader == 1).await;
+            let replica = broker.in_dir("/a");
+            assert_eq!(broker.produce(&replica).unwrap().info.first_offset, next, "{why}");
+            let lost = replica.log.damaged_offsets().pop();
+            assert_eq!(lost, (end < known).then_some(end..known), "{why}");
+            drop(replica);
+            disk = broker.stop().await;
+        }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sole_replica_returns_to_the_directory_that_has_its_offsets() {
+    let broker = start(&stopped(&[1]).await).await;
+    let replica = broker.in_dir("/a");
+    broker.create("other", 2).await;
+    broker.produce(&replica).unwrap();
+    // Only the journal has this end.
+    crate::support::until("a sync", async || replica.high_watermark() == 4).await;
+    let disk = broker.disk.restart(CrashKind::Kill, 1);
+    drop(replica);
+    broker.stop().await;
+    disk.remove_dir(Path::new("/a/t-0")).unwrap();
+    let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
+    broker.until(|image| partition(image).leader == 1).await;
+    assert_eq!(broker.node.replicas.partitions.damaged()[0].log.end_offset(), 4);
+    broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
