@@ -230,12 +230,10 @@ impl Partitions {
             for number in partitions {
                 if let Some(partition) = topic.partition(*number) {
                     let key = PartitionKey { topic: topic.id, partition: *number };
-                    let is_assigned = partition.replicas.contains(&self.node_id);
-                    if !is_assigned || self.has_missed_removal(&key, partition) {
-                        removals.extend(self.retire(&key));
-                    }
-                    if is_assigned {
+                    if partition.replicas.contains(&self.node_id) {
                         self.apply_partition(topic, key, partition, &mut resolver, &mut opening);
+                    } else {
+                        removals.extend(self.retire(&key));
                     }
                 }
             }

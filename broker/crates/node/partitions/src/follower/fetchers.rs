@@ -179,9 +179,9 @@ impl Fetchers {
         }
     }
 
-    /// Follows a replica from its current position, which must not have been sent yet.
-    pub(crate) fn refollow(&self, partitions: &Partitions, key: PartitionKey) {
-        self.reassign(&mut self.state(), partitions, vec![key]);
+    /// Follows replicas from their current positions, which must not have been sent yet.
+    pub fn refollow(&self, partitions: &Partitions, keys: Vec<PartitionKey>) {
+        self.reassign(&mut self.state(), partitions, keys);
     }
 
     /// Stops fetching the partitions of failed log directories. A fetch session would otherwise

@@ -19,6 +19,7 @@ use barnabas_storage::{Disk, DiskError, Log, LogError, Marker, OpenOptions, Scan
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
+use super::added::is_dispensable_copy;
 use super::loss::{
     Loss, LossAction, is_cleanly_electable, is_damaged_id, loss_action, tail_action,
     unidentified_action,
@@ -75,6 +76,8 @@ struct OpenJob {
     is_reported: bool,
     /// A loss at the end becomes damage: nothing else can fill these offsets.
     keeps_end: bool,
+    /// A log that is found may be from before a removal; see [`super::added`].
+    is_outdated: bool,
     loss_action: LossAction,
     /// Applies if the log ends too early, but not below its checkpointed recovery point.
     tail_action: LossAction,
@@ -435,6 +438,9 @@ impl Partitions {
             partition,
             dir: Arc::clone(dir),
             is_missing,
+            is_outdated: self.has_started()
+                && opening.settings.log.compact
+                && is_dispensable_copy(&opening.image, self.node_id),
             keeps_end: opening.image.replicas == [self.node_id] && !has_other_source,
             found,
             settings: Arc::clone(&opening.settings),
@@ -481,6 +487,9 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     job.dir.remove_shutdown_marker()?;
     let dir = job.dir.path_of(&job.partition);
     let mut found = prepare_dir(job, &dir)?;
+    if found.is_some() && job.is_outdated {
+        return replace(job, &dir);
+    }
     let checkpoints = &job.dir.checkpoints;
     if found.is_none() && !(job.is_missing && job.keeps_end) {
         checkpoints.remove_durably(&job.partition)?;

@@ -77,7 +77,8 @@ impl HeartbeatSender {
         self.wait_applied(epoch + 1).await;
         self.await_outdated_brokers(limit).await?;
         let (replicas, image) = (&self.node.replicas, self.node.cluster.image.load_full());
-        replicas.partitions.restart_added_copies(&image, &replicas.fetchers).await;
+        let restarted = replicas.partitions.restart_added_copies(&image).await;
+        replicas.fetchers.refollow(&replicas.partitions, restarted);
         self.node.cluster.broker_epoch.send_replace(epoch);
         // The image now contains all metadata committed before this broker started.
         self.node.replicas.partitions.set_started();
