@@ -27,6 +27,13 @@ use crate::authorization::resources::{TOPIC, existing_and_absent};
 /// A broker that does not exist.
 const BROKER: i32 = 77;
 
+fn move_to_nowhere() -> AlterReplicaLogDirsRequest {
+    let topics =
+        existing_and_absent().map(|name| AlterReplicaLogDirTopic { name, partitions: vec![0] });
+    let dir = AlterReplicaLogDir { path: "/nowhere".to_owned(), topics: topics.into() };
+    AlterReplicaLogDirsRequest { dirs: vec![dir], ..AlterReplicaLogDirsRequest::default() }
+}
+
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{Alter, ClusterAction, Describe};
     use ResourceType::Cluster;
@@ -46,15 +53,7 @@ pub(super) fn rows() -> Vec<Row> {
                 partitions: vec![0],
             }]),
         }),
-        row(&[(Alter, Cluster)], |_| AlterReplicaLogDirsRequest {
-            dirs: vec![AlterReplicaLogDir {
-                path: "/nowhere".to_owned(),
-                topics: existing_and_absent()
-                    .map(|name| AlterReplicaLogDirTopic { name, partitions: vec![0] })
-                    .into(),
-            }],
-            ..Default::default()
-        }),
+        row(&[(Alter, Cluster)], |_| move_to_nowhere()),
         row(&[(Alter, Cluster)], |_| UnregisterBrokerRequest { broker_id: BROKER }),
         row(&[(Alter, Cluster)], |_| UnregisterControllerRequest { controller_id: BROKER }),
         row(&[(Alter, Cluster)], |_| UpdateFeaturesRequest {

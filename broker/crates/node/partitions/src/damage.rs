@@ -9,7 +9,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_storage::{DamageListener, Log};
 use tokio::sync::{Notify, watch};
 
-use crate::{PartitionKey, Partitions, Replica};
+use crate::{PartitionKey, Replica};
 
 /// The replicas that are or were damaged, or whose verification was requested.
 #[derive(Debug)]
@@ -113,17 +113,6 @@ impl DamageListener for DamagedReplicas {
         self.update(PartitionKey { topic, partition: log.partition().partition }, |_| ());
         self.metrics.damage.found.inc();
         self.repair_due.notify_one();
-    }
-}
-
-impl Partitions {
-    /// The online replicas with known damage. Does not block.
-    #[must_use]
-    pub fn damaged(&self) -> Vec<Arc<Replica>> {
-        let mut replicas = Vec::new();
-        self.damage.states().retain(|key, _| self.get(key).map(|it| replicas.push(it)).is_some());
-        replicas.retain(|replica| !replica.is_offline() && replica.log.is_damaged());
-        replicas
     }
 }
 

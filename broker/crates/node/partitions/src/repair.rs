@@ -89,6 +89,15 @@ struct Attempt<'a> {
 }
 
 impl Partitions {
+    /// The online replicas with known damage. Does not block.
+    #[must_use]
+    pub fn damaged(&self) -> Vec<Arc<Replica>> {
+        let mut replicas = Vec::new();
+        self.damage.states().retain(|key, _| self.get(key).map(|it| replicas.push(it)).is_some());
+        replicas.retain(|replica| !replica.is_offline() && replica.log.is_damaged());
+        replicas
+    }
+
     /// Tries to repair each damaged segment once. Logs what prevents it if `is_logged`.
     pub async fn repair(
         self: &Arc<Self>,

@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::OpenOptions;
-use super::missing::can_be_repaired;
 use super::offset_marker::ABORTED;
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, Entry, OpenMode, PartitionDir};
 use crate::index::TxnIndex;
 use crate::journal::Bounds;
-use crate::marker::{Fingerprint, FoundMarker, Marker, SegmentList};
+use crate::marker::{Fingerprint, FoundMarker, ListedSegment, Marker, SegmentList};
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
 /// A partition directory, read once for all checks that precede opening its log.
@@ -74,6 +73,18 @@ impl ScannedDir {
         let listed = self.segment_list().map_or(options.log_start_offset, |list| list.start);
         self.matching(options.journaled).map_or(listed, |bounds| bounds.start.max(listed))
     }
+}
+
+/// Whether the log can open with an incomplete segment. `last` is the base offset of the last
+/// `.log` file. A repair needs the segment's end, and its aborted transactions.
+pub(super) fn can_be_repaired(
+    disk: &dyn Disk,
+    dir: &Path,
+    listed: &ListedSegment,
+    last: i64,
+) -> Result<bool, DiskError> {
+    let txn_index = dir.join(file_name(listed.base, Suffix::TxnIndex));
+    Ok(listed.end <= last && Fingerprint::of(disk, &txn_index)? == listed.txn_index)
 }
 
 /// Whether [`FoundFiles::record`] or [`FoundMarker::load`] uses the size of a file.

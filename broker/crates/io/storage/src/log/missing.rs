@@ -1,15 +1,14 @@
 //! Detects segments that were removed from a closed log, or shortened.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_bugs::Unpoisoned;
 
+use super::files::can_be_repaired;
 use super::{Log, LogError, OpenOptions, ScannedDir, remote_file};
 use crate::disk::{Disk, DiskError, OpenMode, PartitionDir};
 use crate::epoch;
-use crate::marker::{Fingerprint, ListedSegment};
 use crate::segment::{Damage, Segment, Stage, Suffix, file_name, parse_file_name};
 
 impl Log {
@@ -159,18 +158,6 @@ fn segment_sizes(scanned: &ScannedDir) -> BTreeMap<i64, u64> {
     let files = scanned.entries.iter().filter_map(|it| Some((parse_file_name(&it.name)?, it)));
     let logs = files.filter(|(file, _)| (file.stage, file.suffix) == (Stage::InUse, Suffix::Log));
     logs.map(|(file, entry)| (file.offset, entry.metadata.size)).collect()
-}
-
-/// Whether the log can open with an incomplete segment. `last` is the base offset of the last
-/// `.log` file. A repair needs the segment's end, and its aborted transactions.
-pub(super) fn can_be_repaired(
-    disk: &dyn Disk,
-    dir: &Path,
-    listed: &ListedSegment,
-    last: i64,
-) -> Result<bool, DiskError> {
-    let txn_index = dir.join(file_name(listed.base, Suffix::TxnIndex));
-    Ok(listed.end <= last && Fingerprint::of(disk, &txn_index)? == listed.txn_index)
 }
 
 /// Retention moves the first leader epoch up to the log start, so an earlier epoch shows that

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use barnabas_records::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
-use super::{Damage, OUT_OF_ORDER, PositionedBatch, Segment, WalkError, check_crc};
+use super::{Boundary, Damage, OUT_OF_ORDER, PositionedBatch, Segment, WalkError, check_crc};
 use crate::disk::{DeviceReads, DiskError, DiskFile, ReadMode, read_salvaging};
 use crate::epoch::EpochCache;
 
@@ -19,14 +19,6 @@ const WRONG_EPOCH: BatchError = BatchError::MalformedRecord("unexpected leader e
 const TRUSTED_BYTES_MAX: usize = 8 << 20;
 /// Bytes read at a time in search of the first intact batch after damage.
 const SEARCH_BYTES: usize = 256 << 10;
-
-/// A place between two batches of a segment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Boundary {
-    pub(crate) position: u64,
-    /// Earlier batches end at or below this offset, and later ones start at or above it.
-    pub(crate) offset: i64,
-}
 
 /// A part of a segment without known damage.
 #[derive(Clone, Debug)]

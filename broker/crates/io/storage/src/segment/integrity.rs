@@ -7,7 +7,6 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchError;
 
-use super::{Boundary, WalkError};
 use crate::disk::PAGE;
 
 /// Beyond this many verified ranges, the shortest is forgotten.
@@ -15,18 +14,20 @@ const VERIFIED_MAX: usize = 16;
 /// Beyond this many damaged ranges, the last two become one.
 const DAMAGE_MAX: usize = 1_024;
 
+/// A place between two batches of a segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Boundary {
+    pub(crate) position: u64,
+    /// Earlier batches end at or below this offset, and later ones start at or above it.
+    pub(crate) offset: i64,
+}
+
 /// Consecutive batches that cannot be trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Damage {
     pub(crate) start: Boundary,
     pub(crate) end: Boundary,
     pub(crate) reason: BatchError,
-}
-
-impl Damage {
-    pub(crate) fn error(&self) -> WalkError {
-        WalkError::Invalid { position: self.start.position, reason: self.reason }
-    }
 }
 
 /// No method waits for the disk.

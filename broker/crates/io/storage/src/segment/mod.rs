@@ -23,11 +23,11 @@ use barnabas_disk::DiskMutex;
 use barnabas_records::BatchError;
 
 pub(crate) use self::append::{AppendFailure, PendingBatch, can_hold};
-pub use self::batches::Boundary;
 pub(crate) use self::batches::{Span, StoredBatches};
 pub(crate) use self::find::BatchLocation;
 use self::find::RecentBatches;
 pub(crate) use self::frames::{Frames, Stored, has_message};
+pub use self::integrity::Boundary;
 pub(crate) use self::integrity::Damage;
 use self::integrity::Integrity;
 pub use self::range::FileRange;

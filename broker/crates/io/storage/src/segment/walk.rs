@@ -4,7 +4,7 @@ use barnabas_records::crc::Crc32c;
 use barnabas_records::header::CRC_COVERED_FROM;
 use barnabas_records::{BatchError, BatchHeader, HEADER_LEN};
 
-use super::Integrity;
+use super::{Damage, Integrity};
 use crate::disk::{DiskError, DiskFile, ReadMode, read_full, read_full_with, read_salvaging};
 
 /// Read-ahead, bytes. Covers several small batches and wastes little on large ones.
@@ -20,6 +20,12 @@ pub(crate) enum WalkError {
     Disk(#[from] DiskError),
     #[error("invalid batch at position {position}: {reason}")]
     Invalid { position: u64, reason: BatchError },
+}
+
+impl Damage {
+    pub(crate) fn error(&self) -> WalkError {
+        WalkError::Invalid { position: self.start.position, reason: self.reason }
+    }
 }
 
 /// A batch header and its file position.

@@ -90,6 +90,6 @@ async fn corrupt_log_does_not_block_compaction_of_others() {
     std::fs::write(&log, bytes).unwrap();
     replica::start_cleaner(&server.node);
     until("compaction", async || consume(&mut client, 1, 0).await.len() < 20).await;
-    until("a report", async || server.node.replicas.partitions.cleaner.uncleanable() == 1).await;
+    until("a report", async || server.node.replicas.partitions.damaged().len() == 1).await;
     assert!(!server.node.replicas.partitions.dirs()[0].is_offline());
 }
