@@ -171,7 +171,7 @@ pub(super) fn check(code: Option<ErrorCode>) -> std::result::Result<(), String> 
             "you need Alter on the cluster: ask an administrator for access"
         }
         Some(ErrorCode::REPLICA_NOT_AVAILABLE) => {
-            "the replica is still loading, or has moved: try again"
+            "the replica is loading, offline or has moved: try again, then read the broker's log"
         }
         Some(ErrorCode::KAFKA_STORAGE_ERROR) => "the log directory is offline: replace the volume",
         Some(ErrorCode::INVALID_REQUEST) => "the damage has changed: run the command again",

@@ -25,8 +25,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const PENDING: &str = "the broker accepted the skip, but has not completed it: check its log and \
     its free space";
 const NOT_LISTED: &str = "some replicas are loading, or their log directory is offline";
-const CONSEQUENCES: &str = "the records at these offsets will be gone for good, and a transaction \
-    that was committed there may later count as aborted";
+const CONSEQUENCES: &str = "the records at these offsets will be gone for good. A transaction \
+    that was committed there may later count as aborted, and keys of a compacted topic may get \
+    earlier values back, including deleted keys and the offsets of groups";
 
 #[derive(Debug, Args)]
 pub(crate) struct SkipLost {
@@ -49,10 +50,27 @@ impl SkipLost {
         let topic = &self.partitions.topic;
         let brokers = Connected::new(cluster, topic).await?;
         let mut placement = self.partitions.placement(&brokers.metadata)?;
-        placement.retain(|id, _| !self.ignore_brokers.contains(id));
+        ignore(&mut placement, &self.ignore_brokers)?;
         let confirm = || if self.yes { Ok(()) } else { input::confirm("a skip", "topic", topic) };
         skip_lost(&brokers, topic, &placement, self.dry_run, confirm).await
     }
+}
+
+/// Leaves out brokers. Each must have a replica, and each partition must keep one.
+fn ignore(placement: &mut Placement, ids: &[i32]) -> Result<()> {
+    let error = |id, cause| Err(Error::Failed(format!("cannot ignore broker {id}: {cause}")));
+    if let Some(id) = ids.iter().find(|id| !placement.contains_key(id)) {
+        return error(*id, "it has no replica of these partitions; check the id".to_owned());
+    }
+    let ignored: Vec<_> = placement.extract_if(.., |id, _| ids.contains(id)).collect();
+    for (id, partitions) in ignored {
+        let is_last = |it: &&i32| !placement.values().any(|kept| kept.contains(it));
+        if let Some(partition) = partitions.iter().find(is_last) {
+            let next = "start it, or select another partition with --partition";
+            return error(id, format!("it has the last replica of partition {partition}; {next}"));
+        }
+    }
+    Ok(())
 }
 
 async fn skip_lost(
@@ -70,7 +88,8 @@ async fn skip_lost(
     };
     let mut report = listed("would be skipped");
     if ranges.is_empty() {
-        report.warnings.push("no broker reports lost offsets".to_owned());
+        let next = format!("`barnabas partition verify {topic}` searches for damage");
+        report.warnings.push(format!("no broker reports lost offsets; {next}"));
     } else if is_dry_run {
         report.failures.extend(checked.err());
     } else {

@@ -239,7 +239,7 @@ fn report(topic: &str, replicas: &Replicas) -> Report {
         report.failures.push(Error::Unhealthy(text.to_owned()));
     }
     report.failures.extend(unverified.into_iter().map(|((broker, cause), count)| {
-        Error::Failed(format!("unverified replicas on broker {broker}: {count}: {cause}"))
+        Error::Failed(format!("cannot verify {count} of the replicas on broker {broker}: {cause}"))
     }));
     report
 }

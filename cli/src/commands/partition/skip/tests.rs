@@ -36,6 +36,14 @@ async fn changes_nothing_without_confirmed_loss() {
     assert!([dry, declined, repairable].iter().all(|it| it.altered.borrow().is_empty()));
 }
 
+#[test]
+fn ignores_only_brokers_whose_partitions_have_other_replicas() {
+    for (ids, kept) in [(&[2][..], Some(1)), (&[1], None), (&[1, 2], None), (&[9], None)] {
+        let mut placement = Placement::from([(1, vec![0, 1]), (2, vec![0])]);
+        assert_eq!(ignore(&mut placement, ids).ok().map(|()| placement.len()), kept, "{ids:?}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn range_that_stays_lost_fails() {
     for (code, cause) in [
