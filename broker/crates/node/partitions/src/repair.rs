@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_quotas::Reader;
+use barnabas_replication::Partition;
 use barnabas_runtime::Unpoisoned;
 use barnabas_storage::directory::OffsetCheckpoint;
 use barnabas_storage::{
@@ -208,8 +209,10 @@ impl Attempt<'_> {
 
     /// The source may have dropped values for later ones, which this log must have first.
     async fn catch_up(&self, source_end: i64) -> Result<(), Obstacle> {
-        let log = &self.replica.log;
-        wait_until(|| log.durable_end().min(log.high_watermark()) >= source_end).await
+        let (replica, log) = (self.replica, &self.replica.log);
+        let has_them = || log.durable_end().min(log.high_watermark()) >= source_end;
+        // Outside the ISR it has them before it is eligible, and its fetches may await this repair.
+        wait_until(|| has_them() || !replica.inspect(Partition::is_in_isr)).await
     }
 
     /// Gets what replaces the start of the damaged `offsets`.

@@ -1,11 +1,12 @@
 use std::path::Path;
 
+use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_storage::disk::CrashKind;
 use barnabas_storage::{Disk, Log, SimDisk};
 use bytes::Bytes;
 
 use super::*;
-use crate::fixture::{DIR, DIR_ID, KEY, apply, record, start};
+use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_records, record, start};
 
 /// Sources that have the first `intact` batches, or do not respond.
 struct Sources {
@@ -13,6 +14,7 @@ struct Sources {
     intact: Option<usize>,
     /// The one that may be asked for its whole log.
     whole: Option<i32>,
+    committed: i64,
 }
 
 impl RepairSources for Sources {
@@ -24,7 +26,9 @@ impl RepairSources for Sources {
         let fetched = self.intact.map_or(FetchedCopy::Unavailable, |intact| {
             let batch = self.batches[..intact].get(usize::try_from(request.offset).unwrap());
             let copy = batch.map(|it| IntactCopy { records: it.clone(), aborted: Vec::new() });
-            copy.map_or(FetchedCopy::Lost(i64::MAX), |copy| FetchedCopy::Found(copy, 4))
+            copy.map_or(FetchedCopy::Lost(i64::MAX), |copy| {
+                FetchedCopy::Found(copy, self.committed)
+            })
         });
         Box::pin(async { fetched })
     }
@@ -62,7 +66,11 @@ async fn skips_only_what_is_lost_and_only_on_request() {
     let (partitions, replica, batches) = damaged(&SimDisk::new(0)).await;
     let repair = async |intact| {
         partitions
-            .repair(&replica, &Sources { batches: batches.clone(), intact, whole: None }, true)
+            .repair(
+                &replica,
+                &Sources { batches: batches.clone(), intact, whole: None, committed: 4 },
+                true,
+            )
             .await;
         partitions.damage.report(&replica).offsets
     };
@@ -87,8 +95,26 @@ async fn compacts_restored_records_again() {
     let (partitions, replica, batches) = damaged(&SimDisk::new(0)).await;
     let (checkpoints, partition) = (&replica.dir().checkpoints, replica.log.partition());
     checkpoints.set_cleaner_offset(partition, 4, || false).unwrap();
-    partitions.repair(&replica, &Sources { batches, intact: Some(4), whole: None }, true).await;
+    partitions
+        .repair(&replica, &Sources { batches, intact: Some(4), whole: None, committed: 4 }, true)
+        .await;
     assert_eq!((checkpoints.offsets_for(partition).cleaned, partitions.damaged().len()), (1, 0));
+}
+
+#[tokio::test]
+async fn replica_outside_the_isr_is_repaired_before_it_has_caught_up() {
+    let (partitions, replica, batches) = damaged(&SimDisk::new(0)).await;
+    replica.dir().checkpoints.set_cleaner_offset(replica.log.partition(), 4, || false).unwrap();
+    let change = PartitionChangeRecord {
+        topic_id: KEY.topic,
+        partition_id: KEY.partition,
+        leader: 2,
+        ..PartitionChangeRecord::default()
+    };
+    apply_records(&partitions, DIR_ID, &[2], &[change.into()]).await;
+    let sources = Sources { batches, intact: Some(4), whole: Some(2), committed: 9 };
+    partitions.repair(&replica, &sources, true).await;
+    assert!(partitions.damaged().is_empty());
 }
 
 /// Repairs a compacted log from a source that has removed the first batch. Returns the batches.
@@ -97,7 +123,7 @@ async fn repair_compacted(disk: &SimDisk, intact: usize) -> (Arc<Partitions>, Ve
     replica.dir().checkpoints.set_cleaner_offset(replica.log.partition(), 1, || false).unwrap();
     let mut sent = batches.clone();
     sent[0] = if intact > 3 { batches[1].clone() } else { Bytes::new() };
-    let sources = Sources { batches: sent, intact: Some(intact), whole: Some(2) };
+    let sources = Sources { batches: sent, intact: Some(intact), whole: Some(2), committed: 4 };
     partitions.repair(&replica, &sources, true).await;
     assert!(partitions.damaged().is_empty() && partitions.moves.active().is_empty());
     let is_partition = |name: &String| name.starts_with("t-0");
