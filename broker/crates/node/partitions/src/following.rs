@@ -188,6 +188,10 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<Option<AppendInfo>, PartitionError> {
         let end = self.log.end_offset();
+        if sent.offset > end {
+            // The fetch was for a log that has been replaced. The gap would pass for compaction.
+            return Err(AppendError::OffsetOutOfOrder { offset: sent.offset, end }.into());
+        }
         let records = skip_appended(&sent.records, sent.offset, end);
         if records.is_empty() {
             return Ok(None);
@@ -350,6 +354,24 @@ mod tests {
             sent,
             "unrequested batches are left for the log to reject"
         );
+    }
+
+    #[tokio::test]
+    async fn rejects_records_that_were_fetched_beyond_the_log_end() {
+        let partitions = start(&SimDisk::new(0), Vec::new());
+        partitions.set_started();
+        apply(&partitions, DIR_ID, &[2]).await;
+        let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+        let sent = |offset| Replicated {
+            leader_epoch: replica.following().unwrap().1.leader_epoch,
+            offset,
+            records: batch(5).into(),
+            high_watermark: 6,
+            log_start_offset: 0,
+            removal_bound: -1,
+        };
+        assert!(replica.append_replicated(&sent(5), clock).is_err());
+        assert_eq!(replica.append_replicated(&sent(0), clock).unwrap().0.offset, 6);
     }
 
     /// The log end after a follower with 5 records, compacted below `cleaned`, is truncated to 3.
