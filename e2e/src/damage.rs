@@ -81,6 +81,7 @@ pub fn run(options: Options<'_>) -> Tally {
     };
     let mut tally = Tally::default();
     tally.check("sole-replica", || on_cluster(sole_replica));
+    tally.check("bucket", || on_cluster(bucket));
     tally.check("three-replicas", || on_cluster(three_replicas));
     tally
 }
@@ -158,6 +159,15 @@ fn damage_closed_segment(
         fixture.produce(topic)?;
     }
     fail!("no closed segment")
+}
+
+/// A sole replica gets its uploaded records from the bucket.
+fn bucket(fixture: &mut Fixture, options: Options<'_>) -> Result<()> {
+    let topic = fixture.create(Kind::Uploaded, options.seed)?;
+    let path = fixture.dir_of(&topic, fixture.leader(&topic)?)?.join(format!("{:020}.log", 0));
+    let damage = Damage { path, fault: Fault::Flip { byte: 100, bit: 0 } };
+    ensure!(damage.apply()?, "{damage}: the file is gone");
+    fixture.await_complete(&topic).and_then(|()| fixture.consume(&topic)).context(damage)
 }
 
 /// Without another replica, the records are lost until an administrator skips them.

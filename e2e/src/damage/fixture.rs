@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use super::client::Client;
 use super::topic::{self, Kind, Topic};
 use super::{Options, TIMEOUT, files};
-use crate::tiered_storage::requests::{self, EARLIEST_LOCAL, INTERVALS};
+use crate::tiered_storage::requests::{self, EARLIEST_LOCAL, INTERVALS, LATEST_TIERED};
 
 /// Fills at least three segments.
 const FIRST_WRITES: u32 = 45;
@@ -58,14 +58,16 @@ impl Fixture {
     /// Creates a topic with several segments. The first of a tiered topic is only in the bucket.
     pub(super) fn create(&mut self, kind: Kind, seed: u64) -> Result<Topic> {
         let mut topic = Topic::new(kind, seed);
-        let (name, replicas) = (topic.name(), if kind == Kind::Sole { 1 } else { 3 });
+        let name = topic.name();
+        let replicas = if matches!(kind, Kind::Sole | Kind::Uploaded) { 1 } else { 3 };
         self.cluster.create_topic_with_replicas(name, 1, replicas, &topic.configs())?;
         self.topics.push(name);
         (0..FIRST_WRITES).try_for_each(|_| self.produce(&mut topic)).context(name)?;
-        if kind == Kind::Tiered {
-            until("a segment is only in the bucket", TIMEOUT, || {
+        if matches!(kind, Kind::Tiered | Kind::Uploaded) {
+            let bound = if kind == Kind::Tiered { EARLIEST_LOCAL } else { LATEST_TIERED };
+            until("the first segment is in the bucket", TIMEOUT, || {
                 let mut leader = self.cluster.connect_to_leader(name)?;
-                let found = requests::list_offset(&mut leader, name, EARLIEST_LOCAL)?;
+                let found = requests::list_offset(&mut leader, name, bound)?;
                 Ok((found.offset <= 0).then(|| format!("{found:?}")))
             })?;
         }

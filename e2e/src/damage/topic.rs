@@ -27,6 +27,8 @@ pub(super) enum Kind {
     Tiered,
     /// A plain topic with one replica.
     Sole,
+    /// A tiered topic with one replica, which keeps its local segments.
+    Uploaded,
 }
 
 struct Written {
@@ -56,6 +58,7 @@ impl Topic {
             Kind::Transactional => "transactional",
             Kind::Tiered => "tiered",
             Kind::Sole => "sole",
+            Kind::Uploaded => "uploaded",
         }
     }
 
@@ -69,6 +72,7 @@ impl Topic {
                 &[("remote.storage.enable", "true"), ("local.retention.bytes", "65536")]
             }
             Kind::Sole => &[("min.insync.replicas", "1")],
+            Kind::Uploaded => &[("min.insync.replicas", "1"), ("remote.storage.enable", "true")],
         };
         [own, &[SEGMENT_BYTES]].concat()
     }

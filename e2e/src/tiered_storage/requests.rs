@@ -22,7 +22,7 @@ use barnabas_wire::api::list_offsets::{
 
 pub(super) const EARLIEST: i64 = -2;
 pub(crate) const EARLIEST_LOCAL: i64 = -4;
-pub(super) const LATEST_TIERED: i64 = -5;
+pub(crate) const LATEST_TIERED: i64 = -5;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 /// Three records of this size fill a segment of [`TIERED`].
 pub(super) const RECORD_BYTES: usize = 300_000;
