@@ -180,11 +180,11 @@ async fn sole_replica_returns_to_the_directory_that_has_its_offsets() {
     let replica = broker.in_dir("/a");
     broker.create("other", 2).await;
     broker.produce(&replica).unwrap();
-    // Only the journal has this end.
-    crate::support::until("a sync", async || replica.high_watermark() == 4).await;
+    // Only the journal has this end, which it may record after the sync.
+    let is_recorded = || replica.high_watermark() == 4 && replica.log.sync_plan().entry.is_none();
+    crate::support::until("a journal entry", async || is_recorded()).await;
     let disk = broker.disk.restart(CrashKind::Kill, 1);
-    drop(replica);
-    broker.stop().await;
+    drop((replica, broker));
     disk.remove_dir(Path::new("/a/t-0")).unwrap();
     let broker = DiskBroker::start(disk.restart(CrashKind::Kill, 1)).await;
     broker.until(|image| partition(image).leader == 1).await;
