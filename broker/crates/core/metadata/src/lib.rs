@@ -3,6 +3,7 @@
 //! No I/O, clocks or threads. The controller generates the records, and the quorum stores them.
 
 pub mod config;
+pub mod connections;
 pub mod durability;
 pub mod feature;
 pub mod group_hashing;
@@ -17,6 +18,7 @@ pub mod record;
 mod release;
 pub mod reserved;
 pub mod restore;
+pub mod revocation;
 pub mod tenant;
 mod tenant_topics;
 pub mod usage;

@@ -36,6 +36,12 @@ pub const SIGN_OUTS_RESOURCE: i8 = 68;
 pub const BACKUP_RESOURCE: i8 = 69;
 /// The write-only config resource type by which a coordinator deletes an idle transactional id.
 pub const TRANSACTIONAL_ID_RESOURCE: i8 = 70;
+/// The config resource type whose keys are users and whose values are their revocations. Unnamed
+/// when altered. When described, it is named by the broker's id and is the only resource.
+pub const REVOCATIONS_RESOURCE: i8 = 71;
+/// The read-only config resource type of a broker's connections. Named by the broker's id. Must be
+/// the only resource of its request.
+pub const CONNECTIONS_RESOURCE: i8 = 72;
 
 /// Precedes a tenant's option in its definition, because release 0.5.0 cannot replay an unknown
 /// key. It has the form of a group of an OAuth provider that does not exist.
@@ -80,6 +86,8 @@ pub enum StoredEntry {
     UserOwner,
     /// A user's console sign-outs, by an opaque id of the user.
     SignOuts,
+    /// A user's revocation, by user name.
+    Revocation,
     /// State of cluster links.
     Link(LinkEntry),
 }
@@ -106,7 +114,7 @@ impl StoredEntry {
         }
         let links =
             [LinkEntry::Link, LinkEntry::Topic, LinkEntry::Cutovers, LinkEntry::ProducerIdFloor];
-        [Self::Tenant, Self::UserOwner, Self::SignOuts]
+        [Self::Tenant, Self::UserOwner, Self::SignOuts, Self::Revocation]
             .into_iter()
             .chain(links.map(Self::Link))
             .find_map(|kind| Some((kind, record.name.strip_prefix(kind.prefix())?)))
@@ -122,6 +130,7 @@ impl StoredEntry {
             Self::Tenant => "barnabas.tenant.",
             Self::UserOwner => "barnabas.owner.",
             Self::SignOuts => "barnabas.signouts.",
+            Self::Revocation => "barnabas.revocation.",
             Self::Link(LinkEntry::Link) => "barnabas.link.state.",
             Self::Link(LinkEntry::Topic) => "barnabas.link.topic.",
             Self::Link(LinkEntry::Cutovers) => "barnabas.link.cutovers.",

@@ -9,6 +9,7 @@ mod backups;
 mod classic;
 mod client;
 mod config;
+mod connections;
 mod error;
 mod fetch;
 mod fetched;
@@ -42,6 +43,7 @@ pub use admin::{
 pub use classic::ClassicMember;
 pub use client::Client;
 pub use config::{ClientConfig, ConnectionMode};
+pub use connections::PerBroker;
 pub use error::{ClientError, ConnectionError, Rejection};
 pub use fetch::{Fetcher, Sink};
 pub use fetched::{FetchedBatch, FetchedBatches};

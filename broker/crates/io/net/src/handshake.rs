@@ -21,7 +21,7 @@ pub(super) async fn handshake(
     let budget = connections.handshake_budget(context.is_internal);
     let accepted = timeout(connections.limits.max_handshake, budget.run(tls.accept(stream))).await;
     match accepted {
-        Ok(Ok(Accepted { stream, principal })) => {
+        Ok(Ok(Accepted { stream, principal, .. })) => {
             context.is_encrypted = true;
             if let Some(principal) = principal {
                 context.principal = principal;

@@ -28,6 +28,28 @@ pub(crate) struct CertificateIdentity {
     pub(crate) names: BTreeSet<String>,
 }
 
+/// What identifies a client's certificate, so that it can be revoked.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClientCertificate {
+    /// The content of the serial number's DER integer.
+    pub serial: Vec<u8>,
+    /// The issuer's name in DER.
+    pub issuer: Vec<u8>,
+    /// The end of the validity period, since the Unix epoch.
+    pub expires_ms: i64,
+}
+
+/// Returns a client's subject and certificate, or `None` if the certificate cannot be parsed.
+pub(crate) fn client(certificate: &CertificateDer<'_>) -> Option<(String, ClientCertificate)> {
+    let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
+    let identified = ClientCertificate {
+        serial: certificate.raw_serial().to_vec(),
+        issuer: certificate.issuer().as_raw().to_vec(),
+        expires_ms: certificate.validity().not_after.timestamp().saturating_mul(1000),
+    };
+    Some((distinguished_name(certificate.subject())?, identified))
+}
+
 /// Returns the subject of a DER certificate, as input for `ssl.principal.mapping.rules`, or `None`
 /// if the certificate cannot be parsed.
 #[must_use]

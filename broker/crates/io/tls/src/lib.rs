@@ -27,7 +27,7 @@ mod stream;
 mod unsupported;
 mod verifier;
 
-pub use certificate::subject;
+pub use certificate::{ClientCertificate, subject};
 pub use connector::{TlsConnector, TlsDialer};
 pub use error::{HandshakeError, TlsError};
 pub use export::trusted_certificates;

@@ -19,7 +19,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-use crate::certificate::{identity, is_valid_at};
+use crate::certificate::{ClientCertificate, client, is_valid_at};
 use crate::handshake_limit::HandshakeLimit;
 use crate::read_ahead::ReadAhead;
 use crate::reloadable::{Reloadable, Stores};
@@ -51,6 +51,8 @@ pub struct Accepted {
     pub stream: Box<dyn Stream>,
     /// Principal from the client certificate, if one was presented.
     pub principal: Option<Principal>,
+    /// That certificate, also if the session was resumed.
+    pub certificate: Option<ClientCertificate>,
 }
 
 impl TlsListener {
@@ -124,8 +126,9 @@ impl TlsListener {
             return Err(HandshakeError::Resumption(error));
         }
         let leaf = chain.first();
-        let principal = leaf.map(|leaf| principal(&context.principals, leaf)).transpose()?;
-        Ok(Accepted { stream: Box::new(TlsStream::new(stream)), principal })
+        let (principal, certificate) =
+            leaf.map(|leaf| identify(&context.principals, leaf)).transpose()?.unzip();
+        Ok(Accepted { stream: Box::new(TlsStream::new(stream)), principal, certificate })
     }
 }
 
@@ -175,13 +178,13 @@ async fn lingering_close(mut stream: Box<dyn Stream>) {
     let _ = timeout(LINGER_TIMEOUT, drain).await;
 }
 
-fn principal(
+fn identify(
     principals: &SslPrincipalMapper,
     certificate: &CertificateDer<'_>,
-) -> Result<Principal, HandshakeError> {
-    let subject = identity(certificate).ok_or(HandshakeError::Subject)?.subject;
+) -> Result<(Principal, ClientCertificate), HandshakeError> {
+    let (subject, certificate) = client(certificate).ok_or(HandshakeError::Subject)?;
     match principals.name(&subject) {
-        Some(name) => Ok(Principal::user(&name)),
+        Some(name) => Ok((Principal::user(&name), certificate)),
         None => Err(HandshakeError::Principal(subject)),
     }
 }

@@ -17,6 +17,7 @@ mod envelope;
 mod forward;
 mod groups;
 mod http_envelope;
+mod listener_users;
 mod mutations;
 mod patterns;
 mod queries;
@@ -35,8 +36,8 @@ mod topics;
 mod transactions;
 mod user_controller;
 
-pub(crate) use authentication::ListenerUsers;
 pub use context::RequestContext;
+pub(crate) use listener_users::ListenerUsers;
 pub use reply::{IntoReply, Reply};
 pub use route::Route;
 pub(crate) use session::authenticated_service;

@@ -40,6 +40,9 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
             Some((StoredEntry::Tenant, name)) => state.tenants.get(name).is_none(),
             Some((StoredEntry::UserOwner, user)) => !state.user_owners.contains(user),
             Some((StoredEntry::SignOuts, user)) => !state.sign_outs.contains(user),
+            Some((StoredEntry::Revocation, user)) => {
+                backup.revocations.number(user) > state.revocations.number(user)
+            }
             Some((StoredEntry::Link(_), _)) => false,
             None if config.name == EXTENSIONS_FEATURE => {
                 backup.extensions_level() > state.extensions_level()

@@ -135,6 +135,10 @@ impl Delta {
             Some((StoredEntry::SignOuts, user)) => {
                 self.image.sign_outs.replay(user, value).map_err(|error| invalid(error.into()))?;
             }
+            Some((StoredEntry::Revocation, user)) => {
+                let replayed = self.image.revocations.replay(user, value);
+                replayed.ok_or_else(|| invalid("not a revocation".into()))?;
+            }
             Some((StoredEntry::Link(entry), name)) => {
                 let changed = self.image.links.replay(entry, name, value, &self.image.topics);
                 let changed = changed.map_err(invalid)?;

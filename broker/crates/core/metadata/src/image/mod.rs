@@ -18,6 +18,7 @@ mod partition;
 mod producer_ids;
 mod publication;
 mod quotas;
+mod revocations;
 mod scram;
 mod sign_outs;
 mod snapshot;
@@ -43,6 +44,7 @@ pub use partition::{LeaderRecoveryState, NO_LEADER, PartitionImage};
 pub use producer_ids::ProducerIdsImage;
 pub use publication::PublicationQueue;
 pub use quotas::{QuotaEntity, QuotasImage};
+pub use revocations::RevocationsImage;
 pub use scram::ScramImage;
 pub use sign_outs::{SignOut, SignOutsImage};
 pub use tenants::TenantsImage;
@@ -71,6 +73,8 @@ pub struct Image {
     pub links: LinksImage,
     /// Console sign-outs, stored like tenants.
     pub sign_outs: SignOutsImage,
+    /// Users' revocations, stored like tenants.
+    pub revocations: RevocationsImage,
     /// Client quotas.
     pub quotas: QuotasImage,
     /// The next block of producer ids.

@@ -20,6 +20,7 @@ impl Image {
         self.user_owners.write(&mut records);
         self.links.write(&mut records);
         self.sign_outs.write(&mut records);
+        self.revocations.write(&mut records);
         self.quotas.write(&mut records);
         self.producer_ids.write(&mut records);
         self.acls.write(&mut records);

@@ -88,7 +88,7 @@ pub fn backup_request() -> DescribeConfigsRequest {
     describe_request(BACKUP_RESOURCE, &[String::new()], None)
 }
 
-/// Encodes what a [`LinkCall`] returns.
+/// Encodes what a [`LinkCall`] or a query of connections returns.
 #[must_use]
 pub fn reply(value: &impl Serialize) -> Vec<DescribeConfigsResourceResult> {
     let entry = |(index, part): (usize, String)| DescribeConfigsResourceResult {
@@ -120,7 +120,7 @@ pub fn parse_change(resource: &AlterConfigsResource) -> serde_json::Result<LinkR
     join(resource.configs.iter().filter_map(|it| it.value.as_ref()))
 }
 
-fn split(value: &impl Serialize) -> Vec<String> {
+pub(super) fn split(value: &impl Serialize) -> Vec<String> {
     // Link messages always serialize. The receiver would reject an empty one.
     let json = serde_json::to_string(value).unwrap_or_default();
     let (mut parts, mut rest) = (Vec::new(), json.as_str());
@@ -133,7 +133,10 @@ fn split(value: &impl Serialize) -> Vec<String> {
     parts
 }
 
-fn join<'a, T: DeserializeOwned>(parts: impl Iterator<Item = &'a String>) -> serde_json::Result<T> {
+/// Decodes JSON that was split into the strings of a config resource.
+pub fn join<'a, T: DeserializeOwned>(
+    parts: impl Iterator<Item = &'a String>,
+) -> serde_json::Result<T> {
     serde_json::from_str(&parts.map(String::as_str).collect::<String>())
 }
 

@@ -146,7 +146,7 @@ async fn accepts_long_chain_and_post_quantum_key_exchange() {
     let connector = tokio_rustls::TlsConnector::from(Arc::new(client));
     let (accepted, client) =
         tokio::join!(listener.accept(Box::new(far)), connector.connect(host, near));
-    let Accepted { mut stream, principal } = accepted.unwrap();
+    let Accepted { mut stream, principal, .. } = accepted.unwrap();
     assert_eq!(principal.unwrap().to_string(), "User:alice");
     // Data after the handshake is not limited.
     let (mut client, sent) = (client.unwrap(), vec![7; 100_000]);
