@@ -12,7 +12,9 @@ use barnabas_metadata::image::{
 use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
-use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{
+    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+};
 use barnabas_metadata::{Release, durability};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_configs::{
@@ -60,6 +62,7 @@ impl Controller {
                 TENANT_RESOURCE => self.alter_tenant(resource, &mut new_tenants),
                 USER_OWNERS_RESOURCE => self.alter_user_owners(resource),
                 SIGN_OUTS_RESOURCE => self.sign_out(resource),
+                REVOCATIONS_RESOURCE => self.revoke(resource),
                 _ => self.alter_incrementally(resource),
             };
             let result = result.and_then(|records| self.protect_copied_configs(records));

@@ -32,6 +32,7 @@ mod record_budget;
 mod request;
 pub mod resend;
 mod restore;
+mod revocations;
 mod schedule;
 mod scram;
 mod session;

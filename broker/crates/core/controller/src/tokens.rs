@@ -29,6 +29,9 @@ const TOKENS_MAX: usize = 10_000;
 const RENEWERS_MAX: usize = 100;
 /// Maximum total length of a token's principal names, in bytes.
 const NAMES_LEN_MAX: usize = 4096;
+/// How long after its revocation a user gets no token. A broker that has not applied the
+/// revocation yet may still forward the request of a revoked connection.
+const REVOKED_MS: i64 = 60_000;
 
 /// The record that updates or removes a token, and the new expiry time.
 type TokenUpdate = (MetadataRecord, i64);
@@ -105,6 +108,10 @@ impl Controller {
         // Only `User` principals can authenticate.
         if !renewers.iter().chain([owner]).all(TokenPrincipal::is_user) {
             return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
+        }
+        let raised_ms = self.state.revocations.raised_ms(&requester.name);
+        if raised_ms.is_some_and(|raised_ms| self.wall_ms < raised_ms.saturating_add(REVOKED_MS)) {
+            return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
         }
         let names_len: usize =
             renewers.iter().chain([owner, requester]).map(|principal| principal.name.len()).sum();

@@ -17,6 +17,8 @@ pub struct BusyTime(Arc<Mutex<Uncharged>>);
 struct Uncharged {
     /// Duration of completed work.
     time: Duration,
+    /// Duration of the work that [`BusyTime::take`] has returned.
+    taken: Duration,
     /// Start of the work in progress, if any.
     since: Option<Instant>,
 }
@@ -46,6 +48,15 @@ impl BusyTime {
             let now = Instant::now();
             now.duration_since(std::mem::replace(since, now))
         });
-        std::mem::take(&mut uncharged.time) + running
+        let time = std::mem::take(&mut uncharged.time) + running;
+        uncharged.taken += time;
+        time
+    }
+
+    /// All time so far, charged or not.
+    #[must_use]
+    pub fn total(&self) -> Duration {
+        let uncharged = self.0.lock().unpoisoned();
+        uncharged.taken + uncharged.time
     }
 }

@@ -23,8 +23,8 @@ use crate::sockets::Socket;
 use crate::tenant_shares::{TENANT_SLICE, TenantShare, TenantShares};
 use crate::wake_filter::WakeFilter;
 use crate::{
-    BadRequest, BusyTime, CompletedRequest, ConnectionContext, Connections, Limits, Pending,
-    RequestMemory, RequestOrder, Service, Session,
+    BadRequest, BusyTime, Closer, CompletedRequest, ConnectionContext, Connections, Limits,
+    Pending, RequestMemory, RequestOrder, Service, Session,
 };
 
 /// How long requests keep running after their connection has closed: twice the time for which a
@@ -53,6 +53,8 @@ enum CloseReason {
     Slow,
     #[error("the broker is shutting down")]
     Stopped,
+    #[error("its credential was revoked")]
+    Revoked,
     #[error("the client has to refresh its metadata")]
     Recalled,
     #[error("a request that expects no response failed")]
@@ -83,7 +85,7 @@ pub async fn serve(
     service: &dyn Service,
     mut stop: watch::Receiver<bool>,
 ) {
-    let (peer, busy) = (context.peer, context.busy.clone());
+    let (peer, busy, closer) = (context.peer, context.busy.clone(), context.closer.clone());
     let mut connection = Connection::new(stream, context, connections, service);
     let end = match connection.admit() {
         Err(end) => end,
@@ -108,6 +110,7 @@ pub async fn serve(
         CloseReason::Closed
         | CloseReason::Idle
         | CloseReason::Stopped
+        | CloseReason::Revoked
         | CloseReason::Recalled
         | CloseReason::Io(_) => {
             tracing::debug!(%peer, reason = %end, "connection closed");
@@ -129,6 +132,7 @@ pub async fn serve(
     let (_session, mut orphans) = connection.close();
     tokio::select! {
         biased;
+        () = closer.closed() => {}
         () = poll_fn(|cx| poll_orphans(&mut orphans, cx)) => {}
         () = stopped(&mut stop) => {}
         () = sleep(ORPHANS_MAX) => {
@@ -153,6 +157,7 @@ pub async fn stopped(stop: &mut watch::Receiver<bool>) {
 
 struct Connection {
     socket: Socket,
+    closer: Closer,
     session: Box<dyn Session>,
     limits: Limits,
     input: FrameBuffer,
@@ -277,6 +282,7 @@ impl Connection {
         let memory = connections.request_memory(context.is_internal);
         let socket = connections.sockets.add(stream, context.role);
         let charge = ResponseCharge::new(&connections.response_memory, context.is_encrypted);
+        let closer = context.closer.clone();
         let session = service.connect(context);
         let mut input = FrameBuffer::for_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
@@ -287,6 +293,7 @@ impl Connection {
         };
         Self {
             socket,
+            closer,
             session,
             limits,
             input,
@@ -361,6 +368,9 @@ impl Connection {
         busy: &BusyTime,
         has_turn: bool,
     ) -> Poll<Option<CloseReason>> {
+        if self.closer.poll(cx).is_ready() {
+            return Poll::Ready(Some(CloseReason::Revoked));
+        }
         let Some(share) = &self.share else { return busy.measure(|| self.poll(cx)) };
         if !has_turn && share.time.must_wait() {
             return Poll::Ready(None);
@@ -652,7 +662,8 @@ impl Connection {
     }
 
     fn is_open(&self) -> bool {
-        self.draining.is_none() && !self.is_closing && !self.is_paused && self.muted_until.is_none()
+        let is_ending = self.draining.is_some() || self.is_closing || self.closer.is_closed();
+        !is_ending && !self.is_paused && self.muted_until.is_none()
     }
 
     fn may_start(&self) -> bool {

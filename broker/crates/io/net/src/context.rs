@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_security::Principal;
+use barnabas_tls::ClientCertificate;
 
-use crate::{AddressLimits, BusyTime, ListenerRole};
+use crate::{AddressLimits, BusyTime, Closer, ListenerRole};
 
 /// Metadata that lasts for the lifetime of a connection.
 #[derive(Clone, Debug)]
@@ -24,6 +25,10 @@ pub struct ConnectionContext {
     pub is_encrypted: bool,
     /// Principal from the client certificate; anonymous without a certificate.
     pub principal: Principal,
+    /// The client certificate, if one was presented.
+    pub certificate: Option<Arc<ClientCertificate>>,
+    /// Ends the connection.
+    pub closer: Closer,
     /// Client library, once reported in ApiVersions.
     pub software: OnceLock<ClientSoftware>,
     /// Thread time spent on the connection.

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::io;
+use std::sync::Arc;
 
 use barnabas_runtime::network::Stream;
 use barnabas_tls::{Accepted, HandshakeError, TlsListener};
@@ -21,8 +22,9 @@ pub(super) async fn handshake(
     let budget = connections.handshake_budget(context.is_internal);
     let accepted = timeout(connections.limits.max_handshake, budget.run(tls.accept(stream))).await;
     match accepted {
-        Ok(Ok(Accepted { stream, principal, .. })) => {
+        Ok(Ok(Accepted { stream, principal, certificate })) => {
             context.is_encrypted = true;
+            context.certificate = certificate.map(Arc::new);
             if let Some(principal) = principal {
                 context.principal = principal;
             }

@@ -5,6 +5,7 @@
 mod address_limits;
 mod arrivals;
 mod busy_time;
+mod closer;
 mod connection;
 mod connections;
 mod context;
@@ -28,6 +29,7 @@ mod wake_filter;
 pub use address_limits::AddressLimits;
 pub use arrivals::ConnectionRateLimiter;
 pub use busy_time::BusyTime;
+pub use closer::Closer;
 pub use connection::{serve, stopped};
 pub use connections::Connections;
 pub use context::{ClientSoftware, ConnectionContext};

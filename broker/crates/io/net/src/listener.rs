@@ -13,8 +13,8 @@ use tokio::sync::watch;
 
 use crate::connection::{serve, stopped};
 use crate::{
-    AddressLimits, BusyTime, ConnectionContext, ConnectionRejection, Connections, Encryption,
-    ListenerRole, Service,
+    AddressLimits, BusyTime, Closer, ConnectionContext, ConnectionRejection, Connections,
+    Encryption, ListenerRole, Service,
 };
 
 /// Pause when there are no descriptors or no memory for a connection.
@@ -224,6 +224,8 @@ impl Listening {
             peer,
             is_encrypted: false,
             principal: Principal::anonymous(),
+            certificate: None,
+            closer: Closer::default(),
             software: OnceLock::new(),
             busy: BusyTime::default(),
         };

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
 
-/// Length of a rate limit window.
+/// The default length of a rate limit window.
 const WINDOW_MS: i64 = 10_000;
 /// Maximum clients with individual counters. The rest share an overflow counter, which bounds
 /// memory and log volume.
@@ -13,6 +13,7 @@ const CLIENTS_MAX: usize = 10_000;
 #[derive(Debug)]
 pub struct LogRateLimiter {
     lines_max: u32,
+    window_ms: i64,
     /// Names can be long, so the map holds hashes. The random key prevents chosen collisions.
     hasher: RandomState,
     counters: HashMap<u64, Counter>,
@@ -34,6 +35,7 @@ impl LogRateLimiter {
     pub fn new(lines_max: u32) -> Self {
         Self {
             lines_max,
+            window_ms: WINDOW_MS,
             hasher: RandomState::new(),
             counters: HashMap::new(),
             overflow: Counter::default(),
@@ -41,12 +43,19 @@ impl LogRateLimiter {
         }
     }
 
+    /// Replaces the ten seconds.
+    #[must_use]
+    pub fn with_window_ms(self, window_ms: i64) -> Self {
+        Self { window_ms, ..self }
+    }
+
     /// Returns the number of lines suppressed since the last one, or `None` to suppress this one.
     pub fn admit(&mut self, client: &impl Hash, now_ms: i64) -> Option<u64> {
         let (key, lines_max) = (self.hasher.hash_one(client), self.lines_max);
+        let ends_ms = now_ms + self.window_ms;
         let counter = self.counter(key, now_ms);
         if counter.ends_ms <= now_ms {
-            *counter = Counter { ends_ms: now_ms + WINDOW_MS, lines: 0, ..*counter };
+            *counter = Counter { ends_ms, lines: 0, ..*counter };
         }
         if counter.lines == lines_max {
             counter.suppressed += 1;

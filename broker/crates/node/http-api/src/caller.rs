@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_net::ConnectionContext;
 use barnabas_security::{Operation, Principal, Resource};
 
 use crate::meter::ConnectionMeter;
@@ -28,13 +29,18 @@ pub trait AccessControl: Debug + Send + Sync {
     /// See [`Caller::charge`].
     fn charge(&self, _caller: &Caller, _busy: Duration) {}
 
+    /// See [`Caller::revocation_number`].
+    fn revocation_number(&self, _caller: &Caller) -> i64 {
+        0
+    }
+
     /// Sets the tenant of a principal.
     fn identify(&self, principal: Principal) -> Principal {
         principal
     }
 
     /// Creates the meter of a new connection.
-    fn meter(&self) -> Arc<dyn ConnectionMeter> {
+    fn meter(&self, _connection: &ConnectionContext) -> Arc<dyn ConnectionMeter> {
         Arc::new(())
     }
 }
@@ -101,6 +107,12 @@ impl Caller {
     #[must_use]
     pub fn is_denied(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.access.as_ref().is_some_and(|access| access.denies(self, operation, resource))
+    }
+
+    /// A number that rises when the user is revoked.
+    #[must_use]
+    pub fn revocation_number(&self) -> i64 {
+        self.access.as_ref().map_or(0, |access| access.revocation_number(self))
     }
 
     /// Records a completed change in the audit log, such as `DeleteSubject` of `orders-value`.

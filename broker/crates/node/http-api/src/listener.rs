@@ -138,7 +138,7 @@ impl HttpListener {
         };
         let Some((stream, context)) = ready else { return };
         let (slot, unsent) = (Arc::new(slot), Unsent::default());
-        let meter = self.service.access.meter();
+        let meter = self.service.access.meter(&context);
         HttpConnection { listener: self, context, slot, unsent, meter }.serve(stream, stop).await;
     }
 }
@@ -147,6 +147,7 @@ impl HttpConnection {
     async fn serve(self, stream: Box<dyn Stream>, mut stop: watch::Receiver<bool>) {
         let (limits, peer) = (self.listener.service.limits, self.context.peer);
         let (slot, unsent) = (Arc::clone(&self.slot), self.unsent.clone());
+        let closer = self.context.closer.clone();
         let mut http = http1::Builder::new();
         // `Date` would come from the real clock, also in a simulation.
         http.timer(TokioTimer::new())
@@ -163,17 +164,24 @@ impl HttpConnection {
         let service = TowerToHyperService::new(warp::service(self.into_filter()));
         let service = service_fn(move |request| service.call(with_path(request)));
         let mut connection = pin!(http.serve_connection(stream, service));
+        let serving = async {
+            tokio::select! {
+                biased;
+                () = slot.evicted() => {
+                    connection.as_mut().graceful_shutdown();
+                    if slot.is_authenticated() { connection.await } else { Ok(()) }
+                }
+                () = stopped(&mut stop) => {
+                    connection.as_mut().graceful_shutdown();
+                    connection.await
+                }
+                closed = &mut connection => closed,
+            }
+        };
         let closed = tokio::select! {
             biased;
-            () = slot.evicted() => {
-                connection.as_mut().graceful_shutdown();
-                if slot.is_authenticated() { connection.await } else { Ok(()) }
-            }
-            () = stopped(&mut stop) => {
-                connection.as_mut().graceful_shutdown();
-                connection.await
-            }
-            closed = &mut connection => closed,
+            () = closer.closed() => Ok(()),
+            closed = serving => closed,
         };
         if let Err(error) = closed {
             tracing::debug!(%peer, %error, "HTTP connection closed");
@@ -231,6 +239,7 @@ impl HttpConnection {
         body: &mut RequestBody,
     ) -> Result<ApiResponse, ApiError> {
         let HttpListener { service, authenticator, allowed_hosts, sessions, .. } = &*self.listener;
+        self.meter.start_request();
         let principal = if let Some(sessions) = sessions.get() {
             let Some(principal) = sessions.admit(self, request)? else {
                 request.body = body.read(&service.limits, check_public_length).await?;

@@ -1,4 +1,4 @@
-//! The audit log: failed authentications, denied operations and changes.
+//! The audit log: logins, failed authentications, denied operations and changes.
 
 mod request;
 
@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use barnabas_net::{ConnectionContext, LogRateLimiter};
 use barnabas_runtime::Unpoisoned;
 
-use crate::access::{Operation, Requester, Resource};
+use crate::access::{Operation, Principal, Requester, Resource};
 
 pub(crate) use request::{describe, errors};
 
@@ -21,6 +21,8 @@ const REASON_MAX: usize = 512;
 /// Authentication and TLS failures logged per address and window. Lower than for denials, because
 /// unauthenticated clients can cause them.
 const AUTH_FAILURES_MAX: u32 = 5;
+/// A user's logins from one address are logged once in this time.
+const LOGINS_WINDOW_MS: i64 = 600_000;
 /// Denials logged per client and window.
 const DENIALS_MAX: u32 = 20;
 /// Changes logged per client and window.
@@ -31,6 +33,7 @@ const CHANGES_MAX: u32 = 1_000;
 #[derive(Debug)]
 pub(crate) struct Audit {
     auth_failures: Mutex<LogRateLimiter>,
+    logins: Mutex<LogRateLimiter>,
     denials: Mutex<LogRateLimiter>,
     changes: Mutex<LogRateLimiter>,
 }
@@ -49,6 +52,7 @@ impl Default for Audit {
         let limiter = |lines| Mutex::new(LogRateLimiter::new(lines));
         Self {
             auth_failures: limiter(AUTH_FAILURES_MAX),
+            logins: Mutex::new(LogRateLimiter::new(1).with_window_ms(LOGINS_WINDOW_MS)),
             denials: limiter(DENIALS_MAX),
             changes: limiter(CHANGES_MAX),
         }
@@ -71,6 +75,22 @@ impl Audit {
         let error: String = reason.to_string().chars().take(REASON_MAX).collect();
         let listener = &connection.listener;
         tracing::info!(%address, %listener, error, left_out, "{what}");
+    }
+
+    /// Logs a successful authentication.
+    pub(crate) fn logged_in(
+        &self,
+        connection: &ConnectionContext,
+        principal: &Principal,
+        mechanism: &str,
+        now_ms: i64,
+    ) {
+        let (address, listener) = (connection.peer.ip().to_canonical(), &connection.listener);
+        let client = (principal, address, listener, mechanism);
+        let admitted = self.logins.lock().unpoisoned().admit(&client, now_ms);
+        let Some(left_out) = admitted else { return };
+        let principal = name(&principal.to_string());
+        tracing::info!(principal, %address, %listener, mechanism, left_out, "logged in");
     }
 
     /// Logs a denied operation.
@@ -131,6 +151,11 @@ impl Audit {
             "changed"
         );
     }
+}
+
+/// Logs that a revocation has closed connections.
+pub(crate) fn revoked(user: &str, connections: usize) {
+    tracing::info!(principal = name(&format!("User:{user}")), connections, "revoked");
 }
 
 /// Escapes and truncates a client-supplied name.

@@ -4,6 +4,7 @@ mod access;
 mod cluster;
 mod gate;
 mod host;
+mod meter;
 mod revocations;
 
 use std::net::Ipv4Addr;

@@ -22,6 +22,7 @@ pub mod http_api;
 pub mod lag;
 pub mod lifecycle;
 pub mod links;
+mod logins;
 pub mod node;
 mod producer_ids;
 mod recalls;

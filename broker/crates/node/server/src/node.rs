@@ -7,6 +7,7 @@ mod coordinators;
 mod http;
 mod http_apis;
 mod link_status;
+mod log_in;
 mod monitoring;
 mod replicas;
 mod schema_registry;
@@ -171,6 +172,9 @@ impl Node {
         }
         // Apply ACLs early, because opening logs may be slow.
         self.security.authorizer.apply(&image.acls);
+        for (user, connections) in self.security.logins.apply(&image.revocations) {
+            crate::audit::revoked(&user, connections);
+        }
         if changes.acls {
             self.replicas.sessions.lock().unpoisoned().acls_changed();
         }

@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use imbl::OrdMap;
 
 use crate::record::{MetadataRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord};
 
 use super::ReplayError;
+
+/// The ids of SCRAM-SHA-256 and SCRAM-SHA-512.
+const MECHANISMS: [i8; 2] = [1, 2];
 
 /// Credentials by mechanism and user (Kafka: `ScramImage`).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,6 +23,11 @@ impl ScramImage {
     #[must_use]
     pub fn get(&self, mechanism: i8, user: &str) -> Option<&UserScramCredentialRecord> {
         self.credentials.get(&(mechanism, user.to_owned())).map(AsRef::as_ref)
+    }
+
+    /// The salts of a user's credentials, which identify them.
+    pub fn salts(&self, user: &str) -> impl Iterator<Item = &Bytes> {
+        MECHANISMS.into_iter().filter_map(move |it| self.get(it, user)).map(|it| &it.salt)
     }
 
     /// Every credential, by mechanism and user.

@@ -13,9 +13,6 @@ use crate::tenant::UserOwner;
 
 use super::Image;
 
-/// The ids of SCRAM-SHA-256 and SCRAM-SHA-512.
-const MECHANISMS: [i8; 2] = [1, 2];
-
 /// `CREDENTIALS_DIGEST ACLS_DIGEST OWNER` by user name. A digest of nothing is 0.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct UserOwnersImage {
@@ -91,8 +88,7 @@ impl Image {
     ) -> BTreeMap<&'a str, (u64, u64)> {
         let mut digests = BTreeMap::<&'a str, (u64, u64)>::new();
         for user in users {
-            let credentials = MECHANISMS.into_iter().filter_map(|it| self.scram.get(it, user));
-            let salts = credentials.map(|it| digest(&it.salt)).fold(0, u64::wrapping_add);
+            let salts = self.scram.salts(user).map(|it| digest(it)).fold(0, u64::wrapping_add);
             digests.insert(user, (salts, 0));
         }
         for acl in self.acls.iter() {

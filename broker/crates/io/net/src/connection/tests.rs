@@ -14,7 +14,9 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use super::*;
-use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing, ResponseMemory};
+use crate::{
+    AddressLimits, BusyTime, Closer, ConnectionLimits, ListenerRole, Outgoing, ResponseMemory,
+};
 
 /// Minimum duration of each read and write on a [`SlowStream`].
 const TRANSFER: Duration = Duration::from_millis(10);
@@ -232,6 +234,8 @@ fn connect_to(
         peer: SocketAddr::from(([127, 0, 0, 1], 4711)),
         is_encrypted: false,
         principal: Principal::anonymous(),
+        certificate: None,
+        closer: Closer::default(),
         software: OnceLock::new(),
         busy: BusyTime::default(),
     };

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use barnabas_http_api::ApiError;
+use barnabas_http_api::{ApiError, Caller};
 use barnabas_runtime::{Unpoisoned, machine};
 use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncGuard, Notify};
 use tokio::time::{Instant, timeout};
@@ -34,6 +34,8 @@ pub(super) struct Instance {
     pub id: InstanceId,
     /// The tenant of the principal at creation.
     pub tenant: Option<Arc<str>>,
+    /// The creator, and its revocation number at that time.
+    creator: (Caller, i64),
     pub settings: Settings,
     /// Locked separately, so that confirming a delivery never waits for the group coordinator.
     positions: Arc<Mutex<Positions>>,
@@ -55,6 +57,7 @@ impl Instance {
         Self {
             id,
             tenant: ctx.caller.principal().tenant().cloned(),
+            creator: (ctx.caller.clone(), ctx.caller.revocation_number()),
             settings,
             positions,
             membership,
@@ -105,6 +108,12 @@ impl Instance {
         membership.session = Arc::clone(ctx.session);
         self.touch();
         Ok(membership)
+    }
+
+    /// Whether the user was revoked after it created the instance.
+    pub(super) fn is_revoked(&self) -> bool {
+        let (creator, number) = &self.creator;
+        creator.revocation_number() > *number
     }
 
     pub(super) fn touch(&self) {

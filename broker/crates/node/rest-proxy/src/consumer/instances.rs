@@ -98,6 +98,10 @@ async fn maintain(instances: Weak<Instances>, instance: Weak<Instance>) {
         let Some((instances, instance)) = instances.upgrade().zip(instance.upgrade()) else {
             return;
         };
+        if instance.is_revoked() {
+            instances.close(&instance).await;
+            return;
+        }
         let has_expired = instance.keep_alive().await >= instances.config.instance_timeout;
         if has_expired && instances.close(&instance).await {
             let InstanceId { principal, group, name } = &instance.id;

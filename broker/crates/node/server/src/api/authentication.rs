@@ -1,14 +1,15 @@
 //! SASL authentication, which must complete before requests are served (`SaslServerAuthenticator`).
 
 use std::future::{Ready, pending, ready};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
+use barnabas_metadata::image::{RevocationsImage, ScramImage};
 use barnabas_net::{BadRequest, CompletedRequest, ConnectionContext, Outgoing, Pending};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_security::sasl::{
-    Authenticator, HandshakeOutcome, ReauthenticationOutcome, SaslOutcome, UnexpectedRequest,
-    random_text,
+    Authenticator, HandshakeOutcome, Mechanism, ReauthenticationOutcome, SaslOutcome,
+    UnexpectedRequest, random_text,
 };
 use barnabas_wire::api::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
@@ -23,6 +24,7 @@ use super::listener_users::ListenerUsers;
 use super::reply::Reply;
 use crate::access::Principal;
 use crate::config::SaslListener;
+use crate::logins::{Identity, Proof, Registration};
 use crate::node::Node;
 
 /// An expired session accepts only re-authentication.
@@ -42,6 +44,10 @@ struct SaslState {
     authenticator: Authenticator,
     /// Whether SASL tokens are wrapped in SaslAuthenticate requests (KIP-152).
     are_wrapped: bool,
+    /// The mechanism of the last handshake.
+    mechanism: Option<Mechanism>,
+    /// The metadata from which the running exchange took its credential.
+    source: Option<(RevocationsImage, ScramImage)>,
 }
 
 /// How a request on a SASL connection is handled.
@@ -60,7 +66,12 @@ impl Authentication {
             return None;
         }
         let authenticator = Authenticator::new(Arc::clone(&listener.mechanisms));
-        let state = Mutex::new(SaslState { authenticator, are_wrapped: false });
+        let state = Mutex::new(SaslState {
+            authenticator,
+            are_wrapped: false,
+            mechanism: None,
+            source: None,
+        });
         Some(Self { listener, state })
     }
 
@@ -75,7 +86,7 @@ impl Authentication {
         if is_authenticated { usize::MAX } else { node.security.sasl.max_message_bytes }
     }
 
-    /// Processes the next request.
+    /// Processes the next request. A successful authentication sets `registration`.
     ///
     /// # Errors
     ///
@@ -85,6 +96,7 @@ impl Authentication {
         &self,
         node: &Arc<Node>,
         connection: &Arc<ConnectionContext>,
+        registration: &OnceLock<Registration>,
         frame: &Bytes,
     ) -> Result<SaslAction, BadRequest> {
         let mut state = self.state();
@@ -106,7 +118,7 @@ impl Authentication {
                 };
             }
         }
-        let exchange = Exchange { authentication: self, node, connection, now_ms };
+        let exchange = Exchange { authentication: self, node, connection, registration, now_ms };
         if authenticator.expects_token() && !state.are_wrapped {
             return Ok(SaslAction::Respond(exchange.handle_raw_token(&mut state, frame)?));
         }
@@ -134,7 +146,8 @@ fn is_handshake(frame: &Bytes) -> bool {
 struct Exchange<'a> {
     authentication: &'a Authentication,
     node: &'a Arc<Node>,
-    connection: &'a ConnectionContext,
+    connection: &'a Arc<ConnectionContext>,
+    registration: &'a OnceLock<Registration>,
     now_ms: i64,
 }
 
@@ -196,6 +209,7 @@ impl Exchange<'_> {
         let handshake = state.authenticator.handshake(mechanism)?;
         state.are_wrapped = call.context.version >= 1;
         let enabled = self.authentication.listener.mechanisms.iter();
+        state.mechanism = enabled.clone().map(|it| it.0).find(|it| it.name() == mechanism);
         let mut response = SaslHandshakeResponse {
             error_code: ErrorCode::NONE,
             mechanisms: enabled.map(|(mechanism, _)| mechanism.name().to_owned()).collect(),
@@ -247,7 +261,7 @@ impl Exchange<'_> {
         Ok(now(completed(Some(Outgoing { frame, files: Vec::new() }), false)))
     }
 
-    fn token(&self, state: &mut SaslState, token: &[u8]) -> Result<SaslOutcome, UnexpectedRequest> {
+    fn token(&self, state: &mut SaslState, token: &[u8]) -> Result<SaslOutcome, BadRequest> {
         let nonce = random_text(&machine::random::<[u8; 26]>());
         let image = self.node.cluster.image.load();
         let users = ListenerUsers {
@@ -256,12 +270,45 @@ impl Exchange<'_> {
             node: self.node,
         };
         let outcome = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
+        let source = state.source.take();
+        let source = source.unwrap_or_else(|| (image.revocations.clone(), image.scram.clone()));
         match &outcome {
-            SaslOutcome::Continue(_) => {}
-            SaslOutcome::Accepted { .. } => self.count(true),
+            SaslOutcome::Continue(_) => state.source = Some(source),
+            SaslOutcome::Accepted { .. } => {
+                self.log_in(state, &source).inspect_err(|_| self.count(false))?;
+                self.count(true);
+            }
             SaslOutcome::Denied(error) => self.record_failure(error),
         }
         Ok(outcome)
+    }
+
+    /// Fails if the user was revoked during the exchange.
+    fn log_in(
+        &self,
+        state: &SaslState,
+        (revocations, scram): &(RevocationsImage, ScramImage),
+    ) -> Result<(), BadRequest> {
+        let principal = state.authenticator.principal().ok_or(UnexpectedRequest)?;
+        let (mechanism, user) = (state.mechanism.ok_or(UnexpectedRequest)?, principal.name());
+        let proof = match mechanism {
+            Mechanism::Plain => Proof::Configured,
+            Mechanism::Scram(it) if !principal.is_token_authenticated() => Proof::Scram(
+                scram.get(it.id(), user).map(|it| it.salt.clone()).into_iter().collect(),
+            ),
+            Mechanism::Scram(_) | Mechanism::OauthBearer => Proof::Token,
+        };
+        let identity =
+            Identity { principal: principal.clone(), mechanism: mechanism.name(), proof };
+        if let Some(registration) = self.registration.get() {
+            // The login stays registered during a re-authentication, so a revocation closes it.
+            *registration.login.identity() = identity;
+        } else {
+            let registration =
+                self.node.log_in(self.connection, identity, Some(revocations.number(user)))?;
+            self.registration.get_or_init(|| registration);
+        }
+        Ok(())
     }
 
     /// Logs and counts a failed authentication.

@@ -5,6 +5,7 @@ pub(super) mod alter_configs;
 mod backup_damage;
 pub(super) mod broker_loggers;
 pub(super) mod config_resource;
+mod connections;
 mod dead_letter_topic;
 pub(super) mod describe_client_quotas;
 pub(super) mod describe_configs;

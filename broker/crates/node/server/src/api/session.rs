@@ -21,7 +21,11 @@ use super::envelope::SIZE;
 use super::http_envelope::{self, Delegation};
 use super::{queries, restore_gate};
 use crate::access::{Principal, Requester, TenantMeter, TooManyConnections};
+use crate::logins::{Identity, Registration};
 use crate::node::Node;
+
+/// A node that replicates or forwards sends such a request among this many at the start of a connection.
+const NODE_CHECKS: u64 = 8;
 
 /// Returns a service that serves the node's APIs.
 #[must_use]
@@ -48,6 +52,7 @@ impl Service for Apis {
             authentication: Authentication::new(&self.node, &connection).filter(|_| is_remote),
             accepts_envelopes: is_remote && self.node.http_apis.accepts_envelopes(&connection),
             delegation: OnceLock::new(),
+            registration: OnceLock::new(),
             sequence: RequestSequence::default(),
             meter: is_remote.then(|| TenantMeter::new(&self.node.security.tenants)),
             state: Arc::default(),
@@ -79,6 +84,8 @@ struct ClientSession {
     /// Whether brokers may act for their HTTP clients on this connection.
     accepts_envelopes: bool,
     delegation: OnceLock<Delegation>,
+    /// Set once the client has authenticated, unless the connection is in-process.
+    registration: OnceLock<Registration>,
     sequence: RequestSequence,
     /// `None` for an in-process connection: the HTTP listener counts its client's traffic.
     meter: Option<TenantMeter>,
@@ -87,6 +94,7 @@ struct ClientSession {
 
 impl ClientSession {
     fn serve(&self, principal: &Principal, frame: Bytes) -> Result<Pending, BadRequest> {
+        self.record_request(principal, &frame);
         if let Some(Delegation { connection, .. }) = self.delegation.get() {
             let principal = self.node.security.tenants.identify(connection.principal.clone());
             return Ok(start(&self.node, connection, &principal, &self.state, frame)?);
@@ -104,6 +112,19 @@ impl ClientSession {
         }
         let pending = start(&self.node, &self.connection, principal, &self.state, frame)?;
         Ok(if may_delay { delay_response(pending, throttle) } else { pending })
+    }
+
+    fn record_request(&self, principal: &Principal, frame: &Bytes) {
+        let Some(Registration { login, .. }) = self.registration.get() else { return };
+        login.record_received((SIZE + frame.len()) as u64);
+        let earlier = login.record_request(client_id(frame), self.node.clock.monotonic_ms());
+        if earlier < NODE_CHECKS
+            && matches!(queries::key_of(frame), Some(ApiKey::Fetch | ApiKey::Envelope))
+            && is_inter_broker(frame)
+            && self.has_cluster_action(principal)
+        {
+            login.mark_as_node();
+        }
     }
 
     /// Counts an authenticated connection for its tenant. Returns [`Self::joining_throttle`].
@@ -186,19 +207,27 @@ impl Session for ClientSession {
         let Some(authentication) = &self.authentication else {
             return self.serve(&self.principal, frame);
         };
-        match authentication.process(&self.node, &self.connection, &frame)? {
+        match authentication.process(&self.node, &self.connection, &self.registration, &frame)? {
             SaslAction::Serve(principal) => self.serve(&principal, frame),
             SaslAction::Respond(pending) => Ok(delay_response(pending, self.join()?)),
         }
     }
 
     fn admit(&self) -> Result<(), BadRequest> {
+        if self.meter.is_some() && self.authentication.is_none() {
+            let identity = Identity::of(&self.connection);
+            let registration = self.node.log_in(&self.connection, identity, None)?;
+            self.registration.get_or_init(|| registration);
+        }
         self.join().map(drop)
     }
 
     fn record_sent(&self, bytes: u64) {
         if let Some(meter) = &self.meter {
             meter.record_sent(bytes);
+        }
+        if let Some(registration) = self.registration.get() {
+            registration.login.record_sent(bytes);
         }
     }
 
@@ -319,6 +348,15 @@ fn delay_response(pending: Pending, delay: Duration) -> Pending {
         }
         result
     })
+}
+
+/// The client ID in a request's header. Empty if it is null or malformed.
+fn client_id(frame: &[u8]) -> &[u8] {
+    let Some((length, rest)) = frame.get(8..).and_then(<[u8]>::split_first_chunk) else {
+        return &[];
+    };
+    let length = usize::try_from(i16::from_be_bytes(*length)).unwrap_or_default();
+    rest.get(..length).unwrap_or_default()
 }
 
 /// Whether brokers send such a request to each other.

@@ -4,7 +4,9 @@
 use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl_filter};
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
 use barnabas_metadata::link::LinkRequest;
-use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{
+    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
 use barnabas_security::sasl::ScramMechanism;
@@ -139,6 +141,7 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
         None if resource_type == TENANT_RESOURCE => "Tenant".to_owned(),
         None if resource_type == USER_OWNERS_RESOURCE => "UserOwners".to_owned(),
         None if resource_type == SIGN_OUTS_RESOURCE => "ConsoleSignOuts".to_owned(),
+        None if resource_type == REVOCATIONS_RESOURCE => "Revocations".to_owned(),
         None => resource_type.to_string(),
     };
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))

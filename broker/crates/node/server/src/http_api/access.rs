@@ -4,8 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_http_api::{AccessControl, ApiKind, Caller, ConnectionMeter, Throttles};
+use barnabas_net::ConnectionContext;
 
-use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, TenantMeter, Usage};
+use super::meter::HttpMeter;
+use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, Usage};
 use crate::audit::{self, AuditContext};
 use crate::node::Node;
 
@@ -63,8 +65,12 @@ impl AccessControl for NodeAccess {
         self.node.security.tenants.identify(principal)
     }
 
-    fn meter(&self) -> Arc<dyn ConnectionMeter> {
-        Arc::new(TenantMeter::new(&self.node.security.tenants))
+    fn revocation_number(&self, caller: &Caller) -> i64 {
+        self.node.cluster.image.load().revocations.number(caller.principal().name())
+    }
+
+    fn meter(&self, connection: &ConnectionContext) -> Arc<dyn ConnectionMeter> {
+        Arc::new(HttpMeter::new(&self.node, self.kind, connection))
     }
 }
 

@@ -9,7 +9,7 @@ use barnabas_client::cluster::ClientConfig;
 use barnabas_http_api::{
     ApiKind, ApiRequest, ApiResponse, BrokerLinks, Caller, ClusterAccess, ForwardError,
 };
-use barnabas_net::{AddressLimits, BusyTime, ConnectionContext, ListenerRole};
+use barnabas_net::{AddressLimits, BusyTime, Closer, ConnectionContext, ListenerRole};
 use barnabas_runtime::machine;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
@@ -63,6 +63,8 @@ impl NodeClusterAccess {
             peer: (caller.address(), 0).into(),
             is_encrypted: false,
             principal: caller.principal().clone(),
+            certificate: None,
+            closer: Closer::default(),
             software: OnceLock::new(),
             busy: BusyTime::default(),
         };

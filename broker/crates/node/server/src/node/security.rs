@@ -10,6 +10,7 @@ use crate::access::{
 };
 use crate::audit::Audit;
 use crate::config::SaslConfig;
+use crate::logins::Logins;
 use crate::tls::NodeTls;
 
 /// Authentication, authorization, quotas and the audit log.
@@ -19,6 +20,8 @@ pub struct Security {
     pub authorizer: Arc<dyn Authorizer>,
     /// The audit log.
     pub(crate) audit: Audit,
+    /// The authenticated connections.
+    pub(crate) logins: Arc<Logins>,
     /// Quotas.
     pub quotas: Arc<dyn Quotas>,
     /// The traffic of tenants.
@@ -37,6 +40,7 @@ impl Security {
         Self {
             authorizer: Arc::new(AllowAll),
             audit: Audit::default(),
+            logins: Arc::default(),
             tenants: Arc::clone(&quotas.tenants),
             quotas: Arc::new(quotas),
             sasl: Arc::default(),

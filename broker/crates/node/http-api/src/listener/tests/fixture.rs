@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use barnabas_net::{
-    AddressLimits, BusyTime, ConnectionContext, ConnectionLimits, Connections, Limits, ListenerRole,
+    AddressLimits, BusyTime, Closer, ConnectionContext, ConnectionLimits, Connections, Limits,
+    ListenerRole,
 };
 use barnabas_runtime::cpu::CpuPool;
 use barnabas_security::sasl::{InvalidToken, Mechanism, ScramCredential, ScramMechanism, Secret};
@@ -102,6 +103,8 @@ impl Server {
             peer: ([127, 0, 0, 1], 1).into(),
             is_encrypted: false,
             principal: Principal::user(subject),
+            certificate: None,
+            closer: Closer::default(),
             software: OnceLock::new(),
             busy: BusyTime::default(),
         };

@@ -1,7 +1,9 @@
 //! Authorization of config resources.
 
 use barnabas_metadata::image::ConfigResourceType;
-use barnabas_metadata::reserved::{SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{
+    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+};
 use barnabas_wire::ErrorCode;
 
 use super::resource_id::ResourceId;
@@ -46,7 +48,7 @@ fn split_allowed<R>(
     for resource in resources {
         let operation = match id(&resource).resource_type {
             // The permission that also changes ACLs and credentials.
-            TENANT_RESOURCE | USER_OWNERS_RESOURCE => Operation::Alter,
+            TENANT_RESOURCE | USER_OWNERS_RESOURCE | REVOCATIONS_RESOURCE => Operation::Alter,
             SIGN_OUTS_RESOURCE => Operation::ClusterAction,
             _ => Operation::AlterConfigs,
         };

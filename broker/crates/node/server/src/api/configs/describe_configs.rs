@@ -13,7 +13,9 @@ use barnabas_metadata::config::{
     describe_default_broker, describe_group, describe_topic,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
-use barnabas_metadata::reserved::{BACKUP_RESOURCE, LINK_RESOURCE};
+use barnabas_metadata::reserved::{
+    BACKUP_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE,
+};
 use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
@@ -25,7 +27,7 @@ use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
 use super::resource_id::ResourceId;
-use super::{links, tenants};
+use super::{connections, links, tenants};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;
@@ -39,12 +41,16 @@ pub(crate) async fn handle(
     request: DescribeConfigsRequest,
 ) -> DescribeConfigsResponse {
     if let [resource] = &request.resources[..]
-        && matches!(resource.resource_type, LINK_RESOURCE | BACKUP_RESOURCE)
+        && matches!(
+            resource.resource_type,
+            LINK_RESOURCE | BACKUP_RESOURCE | CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE
+        )
     {
         let resource_type = resource.resource_type;
         let reply = match resource_type {
             LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
-            _ => backup_status(ctx),
+            BACKUP_RESOURCE => backup_status(ctx),
+            _ => Box::pin(connections::describe(ctx, resource)).await,
         };
         // The request's keys are the call, so they must not filter the reply.
         let all = DescribeConfigsResource { resource_type, ..Default::default() };

@@ -17,7 +17,7 @@ use super::registry_topic::take_policy_changes;
 use super::resource_id::ResourceId;
 use super::tenant_defaults::take_overridden;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
-use super::{backup_damage, links, transactional_ids};
+use super::{backup_damage, connections, links, transactional_ids};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -51,6 +51,7 @@ pub(crate) async fn handle(
     rejected.extend(take_overridden(ctx, &mut resources, id, change));
     rejected.extend(take_misdirected(cluster, ctx, &mut resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut resources, id, change));
+    rejected.extend(connections::take_revocations_of_nodes(ctx, &mut resources));
     let mut response = IncrementalAlterConfigsResponse::default();
     if !resources.is_empty() {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };

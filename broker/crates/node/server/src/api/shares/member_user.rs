@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use barnabas_coordinators::MemberAccess;
-use barnabas_net::{AddressLimits, BusyTime, ConnectionContext, ListenerRole};
+use barnabas_net::{AddressLimits, BusyTime, Closer, ConnectionContext, ListenerRole};
 use barnabas_partitions::Reader;
 use barnabas_runtime::cpu::CpuPool;
 use barnabas_wire::api::create_topics::CreatableTopic;
@@ -56,6 +56,8 @@ impl MemberUser {
             peer: (self.address, 0).into(),
             is_encrypted: false,
             principal: self.principal.clone(),
+            certificate: None,
+            closer: Closer::default(),
             software: OnceLock::new(),
             busy: BusyTime::default(),
         });

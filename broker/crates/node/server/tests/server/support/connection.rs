@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_net::{
-    AddressLimits, BadRequest, BusyTime, CompletedRequest, ConnectionContext, ListenerRole,
+    AddressLimits, BadRequest, BusyTime, Closer, CompletedRequest, ConnectionContext, ListenerRole,
     Pending, Session,
 };
 use barnabas_server::access::Principal;
@@ -68,6 +68,8 @@ pub(crate) fn connection(
         peer: SocketAddr::from(([10, 0, 0, 9], 4711)),
         is_encrypted: false,
         principal,
+        certificate: None,
+        closer: Closer::default(),
         software: OnceLock::new(),
         busy: BusyTime::default(),
     }

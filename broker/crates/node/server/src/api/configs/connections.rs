@@ -1,0 +1,133 @@
+//! The config resources of this broker's connections, and of the revocations that it enforces.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use barnabas_client::Credentials;
+use barnabas_client::cluster::link_wire;
+use barnabas_metadata::connections::{ConnectionList, ConnectionsQuery, INTERVAL_MS_MAX, ROWS_MAX};
+use barnabas_metadata::reserved::REVOCATIONS_RESOURCE;
+use barnabas_net::ListenerRole;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::describe_configs::{
+    DescribeConfigsResource, DescribeConfigsResourceResult,
+};
+use barnabas_wire::api::incremental_alter_configs::AlterConfigsResource;
+
+use super::config_resource::authorize;
+use super::resource_id::ResourceId;
+use crate::access::{Operation, Principal, Requester, Resource};
+use crate::api::RequestContext;
+use crate::api::resource_error::ResourceError;
+use crate::logins::{Login, Viewer};
+
+type Entries = Result<Vec<DescribeConfigsResourceResult>, ResourceError>;
+
+/// Describes the connections or the revocations.
+pub(super) async fn describe(ctx: &RequestContext, resource: &DescribeConfigsResource) -> Entries {
+    // One broker must not confirm a revocation for another whose address leads to it.
+    let id = ctx.node().cluster.identity.node_id;
+    if resource.resource_name.parse() != Ok(id) {
+        return Err(invalid(format!(
+            "the request reached broker {id}: check advertised.listeners"
+        )));
+    }
+    let keys = resource.configuration_keys.as_deref().unwrap_or_default();
+    if resource.resource_type == REVOCATIONS_RESOURCE {
+        return revocations(ctx, keys);
+    }
+    let query = link_wire::join(keys.iter()).map_err(|error| invalid(error.to_string()))?;
+    let viewer = match ctx.allows_unaudited(Operation::DescribeConfigs, Resource::Cluster) {
+        true => Viewer::All,
+        false => Viewer::of(&ctx.principal, &ctx.node().cluster.image.load().tenants),
+    };
+    match query {
+        ConnectionsQuery::List { user } => {
+            Ok(link_wire::reply(&list(ctx, &viewer, user.as_deref())))
+        }
+        ConnectionsQuery::Traffic { interval_ms, order, limit } => {
+            if interval_ms > INTERVAL_MS_MAX {
+                return Err(invalid(format!("the interval must not exceed {INTERVAL_MS_MAX} ms")));
+            }
+            ctx.mark_waiting();
+            let rows = ctx.security().logins.measure(viewer, Duration::from_millis(interval_ms));
+            let busy = |it: _| ResourceError::new(ErrorCode::POLICY_VIOLATION, format!("{it}"));
+            let mut rows = rows.await.map_err(busy)?;
+            rows.sort_by_key(|row| Reverse(row.traffic.rank(order)));
+            rows.truncate(limit.min(ROWS_MAX));
+            Ok(link_wire::reply(&rows))
+        }
+    }
+}
+
+fn list(ctx: &RequestContext, viewer: &Viewer, user: Option<&str>) -> ConnectionList {
+    let mut logins = ctx.security().logins.list(user);
+    logins.retain(|login| viewer.sees(login));
+    let (image, now_ms) = (ctx.node().cluster.image.load(), ctx.node().clock.monotonic_ms());
+    let rows = logins.iter().take(ROWS_MAX).map(|login| login.describe(&image.scram, now_ms));
+    ConnectionList { connections: rows.collect(), total: logins.len() }
+}
+
+/// Leaves out a user until the requests of its closed connections have stopped.
+fn revocations(ctx: &RequestContext, users: &[String]) -> Entries {
+    if !ctx.allows_unaudited(Operation::DescribeConfigs, Resource::Cluster) {
+        authorize(ctx, Operation::Alter, ResourceId::new(REVOCATIONS_RESOURCE, ""))?;
+    }
+    let (image, logins) = (ctx.node().cluster.image.load(), &ctx.security().logins);
+    let mut found: Vec<_> = match users {
+        [] => image.revocations.iter().collect(),
+        _ => users.iter().filter_map(|it| Some((&**it, image.revocations.get(it)?))).collect(),
+    };
+    found.retain(|(user, _)| !logins.any_of(user, |it| it.connection.closer.is_closed()));
+    let entries = found.into_iter().map(|(user, revocation)| DescribeConfigsResourceResult {
+        name: user.to_owned(),
+        value: Some(revocation.to_string()),
+        ..Default::default()
+    });
+    Ok(entries.collect())
+}
+
+/// Removes the revocations of principals that nodes or the operator use.
+pub(super) fn take_revocations_of_nodes(
+    ctx: &RequestContext,
+    resources: &mut Vec<AlterConfigsResource>,
+) -> Vec<(AlterConfigsResource, ResourceError)> {
+    let mut rejected = Vec::new();
+    resources.retain(|resource| {
+        let mut users = resource.configs.iter().map(|config| &config.name);
+        // Anyone else is denied later, and learns no names.
+        if resource.resource_type == REVOCATIONS_RESOURCE
+            && ctx.allows_unaudited(Operation::Alter, Resource::Cluster)
+            && let Some(user) = users.find(|user| is_used_by_nodes(ctx, user))
+        {
+            let message = format!(
+                "cannot revoke {user}, which nodes or the operator use: give them another \
+                 credential and restart them instead"
+            );
+            rejected.push((resource.clone(), invalid(message)));
+            return false;
+        }
+        true
+    });
+    rejected
+}
+
+fn is_used_by_nodes(ctx: &RequestContext, user: &str) -> bool {
+    let security = ctx.security();
+    let is_node = |login: &Login| {
+        let (connection, principal) = (&login.connection, login.identity().principal.clone());
+        let requester =
+            Requester { principal: &principal, address: connection.peer.ip(), client_id: None };
+        (connection.is_internal || connection.role == ListenerRole::Controller)
+            && security.has_cluster_action(requester)
+    };
+    let mut own = security.sasl.to_brokers.iter().chain(&security.sasl.to_controllers);
+    user == Principal::anonymous().name()
+        || own.any(|it| matches!(it, Credentials::Fixed(it) if it.user == user))
+        || security.logins.any_of(user, is_node)
+}
+
+/// Not `INVALID_REQUEST`, by which clients recognize nodes without these resources.
+fn invalid(message: String) -> ResourceError {
+    ResourceError::new(ErrorCode::INVALID_CONFIG, message)
+}
