@@ -1,6 +1,7 @@
 //! The HTTP listeners: `dev --registry`, TLS and principals.
 
 mod console;
+mod revocation;
 
 use std::fs;
 use std::net::{SocketAddr, TcpListener};

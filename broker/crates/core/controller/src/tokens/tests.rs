@@ -1,6 +1,7 @@
 //! Delegation token tests with a fixed wall clock.
 
 use barnabas_metadata::record::FeatureLevelRecord;
+use barnabas_metadata::reserved::REVOCATIONS_RESOURCE;
 use barnabas_wire::api::create_delegation_token::CreatableRenewers;
 use bytes::Bytes;
 
@@ -258,4 +259,29 @@ fn tokens_require_secret_key_and_metadata_version() {
     assert_eq!(codes(&mut cluster), [ErrorCode::NONE, unknown, unknown]);
     cluster.controller.config.tokens.key = None;
     assert_eq!(codes(&mut cluster), [ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED; 3]);
+}
+
+#[test]
+fn revocation_removes_tokens_and_delays_new_ones() {
+    let mut cluster = cluster();
+    let for_bob = CreateDelegationTokenRequest {
+        owner_principal_type: Some("User".to_owned()),
+        owner_principal_name: Some("bob".to_owned()),
+        ..renewable_by(&[])
+    };
+    create(&mut cluster, "ann", renewable_by(&[]));
+    create(&mut cluster, "ann", for_bob);
+    let kept = create(&mut cluster, "bob", renewable_by(&["ann"])).token_id;
+    let ids = |cluster: &Cluster| -> Vec<String> {
+        cluster.controller.state().tokens.iter().map(|it| it.token_id.clone()).collect()
+    };
+    cluster.configure(REVOCATIONS_RESOURCE, "", "ann", Some("5 0 0"));
+    assert_eq!(ids(&cluster), [kept]);
+    let rejected = create(&mut cluster, "ann", renewable_by(&[]));
+    assert_eq!(rejected.error_code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    cluster.controller.set_wall_ms(START_MS + REVOKED_MS);
+    create(&mut cluster, "ann", renewable_by(&[]));
+    // Storing the same number again revokes nothing.
+    cluster.configure(REVOCATIONS_RESOURCE, "", "ann", Some("5 0 9"));
+    assert_eq!(ids(&cluster).len(), 2);
 }

@@ -12,6 +12,7 @@ mod http_api;
 mod kafka_cves;
 mod large_requests;
 mod quotas;
+mod revocation;
 mod samples;
 mod sasl;
 mod telemetry;

@@ -1,17 +1,23 @@
-//! Admin client that creates and deletes SCRAM credentials and ACLs.
+//! Admin client that changes SCRAM credentials and ACLs, and revokes users.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata::reserved::REVOCATIONS_RESOURCE;
+use barnabas_metadata::revocation::Revocation;
 use barnabas_security::sasl::ITERATIONS_MIN;
 use barnabas_wire::api::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use barnabas_wire::api::create_acls::CreateAclsRequest;
 use barnabas_wire::api::delete_acls::DeleteAclsRequest;
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use barnabas_wire::api::describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, UserName,
+};
+use barnabas_wire::api::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 use tokio::sync::watch;
@@ -47,6 +53,8 @@ pub struct AclAdmin {
     users_created: u32,
     /// Number of sentinel updates.
     sentinel_updates: i32,
+    /// The last revocation number.
+    revocations: i64,
 }
 
 impl AclAdmin {
@@ -69,6 +77,7 @@ impl AclAdmin {
             users,
             users_created,
             sentinel_updates,
+            revocations: 0,
         };
         acl_admin.users = (0..USERS).map(|_| acl_admin.new_user()).collect();
         acl_admin
@@ -89,7 +98,10 @@ impl AclAdmin {
                 self.users[index] = user.clone();
                 let broker = self.router.random().pick(self.router.bootstrap());
                 // Availability is checked elsewhere.
-                let _ = self.check(broker, &[user]).await;
+                let _ = self.check(broker, std::slice::from_ref(&user)).await;
+                if self.router.random().chance(0.3) {
+                    let _ = self.revoke(broker, &user).await;
+                }
             } else {
                 // The change may still take effect, so this user's state is unknown.
                 self.users[index] = self.new_user();
@@ -175,6 +187,55 @@ impl AclAdmin {
             }
         }
         Ok(true)
+    }
+
+    /// Revokes a connected user. The broker must serve that connection no more once it confirms.
+    async fn revoke(&mut self, broker: SocketAddr, user: &User) -> Result<(), NoResponse> {
+        let login = user.login(user.passwords);
+        let Some(connection) = self.router.authenticate(broker, &login).await? else {
+            return Ok(());
+        };
+        let is_confirmed = self.store_revocation(broker, &user.name).await;
+        if is_confirmed == Ok(true) {
+            let request = metadata_request(Some(&self.topic));
+            let served = connection.call(METADATA_VERSION, &request, REQUEST_TIMEOUT).await;
+            let access = if served.is_ok() { Access::Allowed } else { Access::Unauthenticated };
+            self.history.check_access(&user.name, broker, Access::Unauthenticated, access);
+        }
+        connection.close();
+        is_confirmed.map(drop)
+    }
+
+    /// Raises a user's number. Returns whether `broker` confirms it at once.
+    async fn store_revocation(
+        &mut self,
+        broker: SocketAddr,
+        user: &str,
+    ) -> Result<bool, NoResponse> {
+        self.revocations += 1;
+        let value =
+            Some(Revocation { number: self.revocations, ..Revocation::default() }.to_string());
+        let config =
+            AlterableConfig { name: user.to_owned(), config_operation: 0, value: value.clone() };
+        let (resource_type, configs) = (REVOCATIONS_RESOURCE, vec![config]);
+        let resources =
+            vec![AlterConfigsResource { resource_type, resource_name: String::new(), configs }];
+        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let response = self.router.send_to_any(1, &request, REQUEST_TIMEOUT).await?;
+        check_codes(response.responses.iter().map(|result| result.error_code))?;
+        let metadata = self.router.metadata(Some(&self.topic)).await?;
+        let id = metadata.brokers.iter().find(|it| it.host == broker.ip().to_string());
+        let resources = vec![DescribeConfigsResource {
+            resource_type,
+            resource_name: id.ok_or(NoResponse)?.node_id.to_string(),
+            configuration_keys: Some(vec![user.to_owned()]),
+        }];
+        let request = DescribeConfigsRequest { resources, ..Default::default() };
+        let response = self.router.send_to(broker, 4, &request, REQUEST_TIMEOUT).await?;
+        let is_confirmed =
+            response.results.iter().flat_map(|it| &it.configs).any(|it| it.value == value);
+        self.trace.event(|| format!("{user} is revoked; confirmed by {broker}: {is_confirmed}"));
+        Ok(is_confirmed)
     }
 
     /// Updates the sentinel. A broker that reports the update has applied all earlier metadata.

@@ -104,7 +104,7 @@ impl Authorizer for RecordingAuthorizer {
 }
 
 pub(super) struct SaslFixture {
-    broker: Broker,
+    pub(super) broker: Broker,
     pub(super) clock: Arc<ManualClock>,
     pub(super) recorder: Arc<RecordingAuthorizer>,
     charges: Arc<RecordingQuotas>,
@@ -145,7 +145,7 @@ impl SaslFixture {
 
 fn credential(mechanism: ScramMechanism) -> MetadataRecord {
     let steps = NonZeroU32::new(4096).expect("iteration count should be non-zero");
-    let credential = ScramCredential::new(mechanism, "pencil", b"salt", steps);
+    let credential = ScramCredential::new(mechanism, "pencil", mechanism.name().as_bytes(), steps);
     MetadataRecord::UserScramCredential(UserScramCredentialRecord {
         name: "alice".to_owned(),
         mechanism: mechanism.id(),
@@ -158,7 +158,7 @@ fn credential(mechanism: ScramMechanism) -> MetadataRecord {
 
 impl LocalClient {
     /// Returns the response and whether the broker closes the connection after it.
-    async fn send(&self, frame: Bytes) -> Result<(Option<Bytes>, bool), BadRequest> {
+    pub(super) async fn send(&self, frame: Bytes) -> Result<(Option<Bytes>, bool), BadRequest> {
         let handled = self.0.start(frame)?.await?;
         Ok((handled.outgoing.map(|it| it.frame.bytes.slice(4..)), handled.close_connection))
     }
