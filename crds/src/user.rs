@@ -129,6 +129,12 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
     .message("switching to or from oauth or oauth-group, or to another provider, would change the \
          principal: restore authentication, or create another KafkaUser"),
     validation = Rule::new(
+        "self.spec.authentication.type != 'tls-external' || \
+         oldSelf.spec.authentication.type != 'tls'"
+    )
+    .message("leaving tls revokes all certificates of this name, including external ones: restore \
+         authentication.type, and create a KafkaUser with another userName"),
+    validation = Rule::new(
         "!has(self.spec.authentication.passwordFrom) || \
          self.spec.authentication.passwordFrom.name != self.metadata.name"
     )
@@ -281,9 +287,26 @@ pub struct KafkaUserStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
 
+    /// The last revocation that `authentication.revoke` caused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revocation: Option<RevocationStatus>,
+
     /// The access that the stored spec grants, with defaults applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective_grant: Option<UserGrant>,
+}
+
+/// The progress of a revocation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RevocationStatus {
+    /// When the operator revoked the earlier credentials.
+    pub time: String,
+
+    /// The IDs of the brokers that may still accept them. The user is not ready until all brokers
+    /// have confirmed the revocation, except those whose pod is gone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed_brokers: Vec<i32>,
 }
 
 impl KafkaUserSpec {

@@ -202,7 +202,7 @@ spec:
                 description: Configures how the user authenticates.
                 properties:
                   passwordFrom:
-                    description: Reads the password from a Secret instead of generating it. Changes to the Secret are detected within a minute.
+                    description: 'Reads the password from a Secret instead of generating it. Changes to the Secret are detected within a minute. If `secretTemplate` has labels or annotations, the Secret needs the label `kafka.barnabas.dev/password-source: "true"`.'
                     properties:
                       key:
                         default: password
@@ -226,6 +226,11 @@ spec:
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     type: string
+                  revoke:
+                    description: Raise this number to lock out a leaked password or certificate. The brokers reject all earlier credentials of the user and close their connections, so its clients fail until they reload the Secret. With `passwordFrom`, also change that password. Lowering the number has no effect. Only for the SCRAM types and `tls`.
+                    format: int64
+                    minimum: 0.0
+                    type: integer
                   rotation:
                     description: Configures password rotation. By default, generated passwords are never rotated. With `passwordFrom`, you rotate the password and only `overlapHours` can be set; without `rotation`, the old password is rejected immediately.
                     properties:
@@ -283,6 +288,8 @@ spec:
                   rule: '!has(self.rotation) || !has(self.passwordFrom) || !(has(self.rotation.everyDays) || has(self.rotation.request))'
                 - message: 'rotation needs a trigger: set everyDays or request'
                   rule: '!has(self.rotation) || has(self.passwordFrom) || has(self.rotation.everyDays) || has(self.rotation.request)'
+                - message: 'revoke requires a credential that the operator issues: remove it, and revoke the credential at its issuer, or delete the KafkaUser'
+                  rule: '!has(self.revoke) || self.type == ''tls'' || self.type.startsWith(''scram-'')'
                 - message: 'serviceAccounts requires ServiceAccount authentication: remove it, or create a KafkaUser with type: service-account'
                   rule: '!has(self.serviceAccounts) || self.type == ''service-account'''
                 - message: 'provider is required for types oauth and oauth-group and not allowed otherwise: it must equal authentication.oauth.provider of a listener'
@@ -512,6 +519,21 @@ spec:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
+              revocation:
+                description: The last revocation that `authentication.revoke` caused.
+                properties:
+                  time:
+                    description: When the operator revoked the earlier credentials.
+                    type: string
+                  unconfirmedBrokers:
+                    description: The IDs of the brokers that may still accept them. The user is not ready until all brokers have confirmed the revocation, except those whose pod is gone.
+                    items:
+                      format: int32
+                      type: integer
+                    type: array
+                required:
+                - time
+                type: object
               secretName:
                 description: Name of the Secret in this namespace that holds the client's connection settings.
                 type: string
@@ -539,6 +561,8 @@ spec:
           rule: (self.spec.authentication.type == 'service-account') == (oldSelf.spec.authentication.type == 'service-account')
         - message: 'switching to or from oauth or oauth-group, or to another provider, would change the principal: restore authentication, or create another KafkaUser'
           rule: '(has(self.spec.authentication.provider) ? self.spec.authentication.provider : '''') == (has(oldSelf.spec.authentication.provider) ? oldSelf.spec.authentication.provider : '''') && (self.spec.authentication.type == ''oauth-group'') == (oldSelf.spec.authentication.type == ''oauth-group'')'
+        - message: 'leaving tls revokes all certificates of this name, including external ones: restore authentication.type, and create a KafkaUser with another userName'
+          rule: self.spec.authentication.type != 'tls-external' || oldSelf.spec.authentication.type != 'tls'
         - message: 'the operator writes a Secret with the name of the KafkaUser: keep the password in a Secret with another name'
           rule: '!has(self.spec.authentication.passwordFrom) || self.spec.authentication.passwordFrom.name != self.metadata.name'
         - message: 'a certificate''s common name must not exceed 64 characters: set a shorter userName'

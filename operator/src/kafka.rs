@@ -21,6 +21,7 @@ pub(crate) mod probe;
 mod reassignment;
 mod registry;
 mod restricted;
+mod revocations;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ pub(crate) use metadata_version::{FeatureLevels, OwnLevels};
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::{ALL_REPLICAS, Assignment, Reassignments, THROTTLED_REPLICAS};
 pub(crate) use registry::registry_client;
+pub(crate) use revocations::Revocations;
 #[cfg(test)]
 pub(crate) use transport::BrokerDialer;
 pub(crate) use transport::{Tls, Transport};

@@ -15,12 +15,13 @@ pub(crate) use rotation::CaRotation;
 
 use std::net::IpAddr;
 
+use barnabas_metadata::revocation::{certificate_number, serial_number};
 use barnabas_security::sasl::{Secret, random_text};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
+    Issuer, KeyPair, KeyUsagePurpose, SerialNumber, date_time_ymd,
 };
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
@@ -161,6 +162,13 @@ impl Identity {
         read(&self.certificate).map_or_default(|fields| fields.names)
     }
 
+    /// The revocation number under which the certificate was issued, or 0.
+    #[must_use]
+    pub(crate) fn revocation_number(&self) -> i64 {
+        let number = |it: &X509Certificate<'_>| Some(certificate_number(it.raw_serial()));
+        with_first_certificate(&self.certificate, number).unwrap_or_default()
+    }
+
     fn has_key(&self, public_key: &[u8]) -> bool {
         KeyPair::from_pem(self.key.reveal()).is_ok_and(|key| key.public_key_raw() == public_key)
     }
@@ -256,13 +264,43 @@ impl CaSet {
         hosts: &[String],
         now: i64,
     ) -> Result<Identity, Error> {
+        self.sign(CertificateParams::new(hosts.to_vec())?, subject, now)
+    }
+
+    /// Like [`Self::issue`], for a client certificate that carries its user's revocation `number`.
+    pub(crate) fn issue_to_user(
+        &self,
+        subject: &str,
+        number: i64,
+        now: i64,
+    ) -> Result<Identity, Error> {
+        let mut params = CertificateParams::new(Vec::new())?;
+        let serial = serial_number(number, rand::random());
+        params.serial_number = Some(SerialNumber::from_slice(&serial));
+        self.sign(params, subject, now)
+    }
+
+    /// A time after the expiry of every certificate that was issued until `issued`. The configured
+    /// lifetime is no bound, because it may have been longer. No certificate outlives its CA.
+    #[must_use]
+    pub(crate) fn last_expiry(&self, issued: i64) -> i64 {
+        let issuers = self.all.iter().filter(|ca| ca.fields.not_before <= issued);
+        let ends = issuers.map(|ca| ca.fields.not_after);
+        ends.fold(issued + self.lifetimes.certificate, i64::max) + DAY
+    }
+
+    fn sign(
+        &self,
+        mut params: CertificateParams,
+        subject: &str,
+        now: i64,
+    ) -> Result<Identity, Error> {
         let signer = self.signer(now).ok_or(Error::NoSigningCa)?;
-        let mut params = CertificateParams::new(hosts.to_vec())?;
         let (name, organization) = self.subject(subject);
         params.distinguished_name = distinguished_name(name, organization);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        if !hosts.is_empty() {
+        if !params.subject_alt_names.is_empty() {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;

@@ -19,6 +19,7 @@ mod ranges;
 mod reconciler;
 mod restored;
 mod restriction;
+mod revocation;
 mod rotation;
 mod secret;
 mod secret_template;

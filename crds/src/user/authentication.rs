@@ -27,6 +27,13 @@ use serde::{Deserialize, Serialize};
          has(self.rotation.request)"
     )
     .message("rotation needs a trigger: set everyDays or request"),
+    validation = Rule::new(
+        "!has(self.revoke) || self.type == 'tls' || self.type.startsWith('scram-')"
+    )
+    .message(
+        "revoke requires a credential that the operator issues: remove it, and revoke the \
+         credential at its issuer, or delete the KafkaUser"
+    ),
     validation = Rule::new("!has(self.serviceAccounts) || self.type == 'service-account'")
         .message(
             "serviceAccounts requires ServiceAccount authentication: remove it, or create a \
@@ -48,7 +55,8 @@ pub struct Authentication {
     pub type_: AuthenticationType,
 
     /// Reads the password from a Secret instead of generating it. Changes to the Secret are
-    /// detected within a minute.
+    /// detected within a minute. If `secretTemplate` has labels or annotations, the Secret needs
+    /// the label `kafka.barnabas.dev/password-source: "true"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_from: Option<PasswordSource>,
 
@@ -57,6 +65,14 @@ pub struct Authentication {
     /// `rotation`, the old password is rejected immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rotation: Option<Rotation>,
+
+    /// Raise this number to lock out a leaked password or certificate. The brokers reject all
+    /// earlier credentials of the user and close their connections, so its clients fail until they
+    /// reload the Secret. With `passwordFrom`, also change that password. Lowering the number has
+    /// no effect. Only for the SCRAM types and `tls`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub revoke: Option<i64>,
 
     /// For type `service-account`, the ServiceAccounts in this namespace that the KafkaUser applies
     /// to. Each gets the same ACLs and quotas. Defaults to the ServiceAccount with the user's name.

@@ -9,7 +9,6 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_testkit::{clients, process, repository};
-use barnabas_wire::ErrorCode;
 
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::brokers::{Broker, Brokers};
@@ -213,7 +212,7 @@ spec:
     Ok(())
 }
 
-/// Deletes the user and waits until all brokers reject it and an existing connection is denied.
+/// Deletes the user and waits until all brokers reject it and an existing connection is closed.
 fn delete(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
@@ -235,9 +234,8 @@ fn delete(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let started_at = Instant::now();
     fixture.kubectl(&["delete", "kafkauser", "orders-app", "--wait=false"])?;
     let rejected = || {
-        let sent = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?);
-        let is_rejected = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        ensure!(is_rejected, "producing on an existing connection returned {sent:?}");
+        let is_closed = connection.request(&request, PRODUCE_VERSION).is_err();
+        ensure!(is_closed, "an existing connection is still open");
         ensure!(!brokers.iter().any(accepts), "a broker still accepts the user");
         Ok(true)
     };

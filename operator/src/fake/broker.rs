@@ -19,6 +19,11 @@ pub(crate) trait FakeBroker: Clone + Send + Sync + 'static {
     /// Returns the response frame, or `None` to close the connection.
     fn respond(&self, call: Call) -> impl Future<Output = Option<Bytes>> + Send;
 
+    /// The broker that [`Self::admin`] reaches at `host`.
+    fn at(&self, _host: &str) -> Self {
+        self.clone()
+    }
+
     /// Returns a client that uses no socket, so a paused clock does not advance during a request.
     fn admin(&self) -> Admin {
         Admin::with_dialer("simulated:9091", Arc::new(MemoryDialer(self.clone())))
@@ -97,9 +102,9 @@ async fn serve(
 struct MemoryDialer<B>(B);
 
 impl<B: FakeBroker> Dialer for MemoryDialer<B> {
-    fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+    fn dial(&self, host: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let (client, server) = tokio::io::duplex(1 << 16);
-        tokio::spawn(serve(self.0.clone(), server));
+        tokio::spawn(serve(self.0.at(host), server));
         Box::pin(ready(Ok(Box::new(client) as Box<dyn PeerStream>)))
     }
 }

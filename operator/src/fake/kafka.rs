@@ -1,4 +1,4 @@
-//! A broker that keeps ACLs, credentials, quotas, owners, tenants, links and configs.
+//! A broker that keeps ACLs, credentials, quotas, owners, revocations, tenants, links and configs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -6,9 +6,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use barnabas_client::cluster::link_wire::{LinkCall, parse_change, reply};
 use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{Link, LinkRequest, LinkStatus};
-use barnabas_metadata::reserved::{LINK_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE};
+use barnabas_metadata::reserved::{
+    LINK_RESOURCE, REVOCATIONS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+};
+use barnabas_metadata::revocation::Revocation;
 use barnabas_metadata::tenant::UserOwner;
 use barnabas_wire::api::api_versions::ApiVersionsResponse;
+use barnabas_wire::api::describe_cluster::{DescribeClusterBroker, DescribeClusterResponse};
 use barnabas_wire::api::update_features::UpdateFeaturesResponse;
 use barnabas_wire::api::{
     alter_client_quotas as alter_quotas, alter_user_scram_credentials as alter_scram, create_acls,
@@ -19,10 +23,11 @@ use barnabas_wire::{ApiKey, ErrorCode};
 use bytes::Bytes;
 
 use super::broker::{Call, FakeBroker, finalized, versions};
-use crate::kafka::{AclEntry, Configs, Quotas, principal};
+use crate::kafka::{AclEntry, Configs, Quotas, Revocations, principal};
 
-pub(crate) const APIS: [ApiKey; 11] = [
+pub(crate) const APIS: [ApiKey; 12] = [
     ApiKey::ApiVersions,
+    ApiKey::DescribeCluster,
     ApiKey::UpdateFeatures,
     ApiKey::DescribeAcls,
     ApiKey::CreateAcls,
@@ -58,6 +63,15 @@ pub(crate) struct State {
     pub owners: BTreeMap<String, (String, Account)>,
     /// Whether the broker is of Apache Kafka, which stores no owners.
     pub lacks_owners: bool,
+    pub revocations: Revocations,
+    /// Whether the broker does not know revocations.
+    pub lacks_revocations: bool,
+    /// A user whose revocation the controller rejects, with the rest of its request.
+    pub irrevocable: Option<String>,
+    /// The IDs of the registered brokers.
+    pub brokers: BTreeSet<i32>,
+    /// The brokers that do not share this state, by host.
+    pub cut_off: BTreeMap<String, FakeKafka>,
     /// The definitions of the tenants, if the feature level is raised.
     pub tenants: Option<Configs>,
     /// Whether the feature level cannot be raised.
@@ -74,9 +88,9 @@ pub(crate) struct State {
     pub on_request: Option<Box<dyn Fn(ApiKey) + Send>>,
 }
 
-/// Clones share the state.
+/// Clones share the state. The second field is the broker's ID.
 #[derive(Clone, Default)]
-pub(crate) struct FakeKafka(Arc<Mutex<State>>);
+pub(crate) struct FakeKafka(Arc<Mutex<State>>, i32);
 
 impl FakeKafka {
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
@@ -89,6 +103,14 @@ impl FakeKafka {
 }
 
 impl FakeBroker for FakeKafka {
+    fn at(&self, host: &str) -> Self {
+        let state = self.state();
+        // A pod's address ends with its ID. The Service leads to the first broker.
+        let id = host.rsplit_once('.').and_then(|(_, id)| id.parse().ok());
+        let id = id.or(state.brokers.first().copied()).unwrap_or_default();
+        Self(Arc::clone(&state.cut_off.get(host).unwrap_or(self).0), id)
+    }
+
     async fn respond(&self, call: Call) -> Option<Bytes> {
         let mut state = self.state();
         if let Some(left) = &mut state.fails_after {
@@ -99,6 +121,7 @@ impl FakeBroker for FakeKafka {
         }
         Some(match call.key() {
             ApiKey::ApiVersions => call.reply(&state.versions()),
+            ApiKey::DescribeCluster => call.reply(&state.describe_cluster()),
             ApiKey::DescribeAcls => call.reply(&state.describe_acls(call.request())),
             ApiKey::CreateAcls => call.reply(&state.create_acls(call.request())),
             ApiKey::DeleteAcls => call.reply(&state.delete_acls(call.request())),
@@ -108,7 +131,7 @@ impl FakeBroker for FakeKafka {
                 call.reply(&state.describe_scram(call.request()))
             }
             ApiKey::AlterUserScramCredentials => call.reply(&state.alter_scram(call.request())),
-            ApiKey::DescribeConfigs => call.reply(&state.describe_configs(call.request())),
+            ApiKey::DescribeConfigs => call.reply(&state.describe_configs(call.request(), self.1)),
             ApiKey::IncrementalAlterConfigs => call.reply(&state.alter_configs(call.request())),
             ApiKey::UpdateFeatures => call.reply(&state.raise_level()),
             other => panic!("{other:?}"),
@@ -120,6 +143,24 @@ impl State {
     fn versions(&self) -> ApiVersionsResponse {
         let level = finalized(EXTENSIONS_FEATURE, if self.tenants.is_some() { 2 } else { 0 });
         ApiVersionsResponse { finalized_features: vec![level], ..versions(APIS) }
+    }
+
+    fn describe_cluster(&self) -> DescribeClusterResponse {
+        let broker = |id: &i32| DescribeClusterBroker { broker_id: *id, ..Default::default() };
+        let brokers = self.brokers.iter().map(broker).collect();
+        DescribeClusterResponse { brokers, ..Default::default() }
+    }
+
+    fn revoke(&mut self, configs: Vec<alter_configs::AlterableConfig>) -> ErrorCode {
+        let is_irrevocable = configs.iter().any(|it| self.irrevocable.as_ref() == Some(&it.name));
+        if self.lacks_revocations || is_irrevocable {
+            return ErrorCode::INVALID_REQUEST;
+        }
+        for config in configs {
+            let stored = self.revocations.entry(config.name).or_default();
+            *stored = stored.merge(Revocation::parse(&config.value.unwrap()).unwrap());
+        }
+        ErrorCode::NONE
     }
 
     fn raise_level(&mut self) -> UpdateFeaturesResponse {
@@ -294,6 +335,7 @@ impl State {
 
     fn config_error(&self, resource_type: i8) -> ErrorCode {
         let is_unknown = (self.lacks_owners && resource_type == USER_OWNERS_RESOURCE)
+            || (self.lacks_revocations && resource_type == REVOCATIONS_RESOURCE)
             || (self.hides_tenants && resource_type == TENANT_RESOURCE);
         if is_unknown { ErrorCode::INVALID_REQUEST } else { ErrorCode::NONE }
     }
@@ -327,6 +369,7 @@ impl State {
     fn describe_configs(
         &self,
         request: describe_configs::DescribeConfigsRequest,
+        broker: i32,
     ) -> describe_configs::DescribeConfigsResponse {
         let config =
             |(name, value), config_source| describe_configs::DescribeConfigsResourceResult {
@@ -344,6 +387,10 @@ impl State {
             let configs: Configs = if resource.resource_type == USER_OWNERS_RESOURCE {
                 let users = resource.configuration_keys.iter().flatten();
                 users.filter_map(|it| Some((it.clone(), self.owner(it)?.to_string()))).collect()
+            } else if resource.resource_type == REVOCATIONS_RESOURCE {
+                let users = resource.configuration_keys.iter().flatten();
+                let found = users.filter_map(|it| self.revocations.get_key_value(it));
+                found.map(|(user, it)| (user.clone(), it.to_string())).collect()
             } else if resource.resource_type == TENANT_RESOURCE {
                 self.tenants.clone().unwrap_or_default()
             } else {
@@ -351,8 +398,11 @@ impl State {
             };
             let is_group = resource.resource_name != CLUSTER_WIDE;
             let source = if is_group { SET_ON_GROUP } else { SET_FOR_ALL };
+            let is_misdirected = resource.resource_type == REVOCATIONS_RESOURCE
+                && resource.resource_name != broker.to_string();
+            let error_code = self.config_error(resource.resource_type);
             response.results.push(describe_configs::DescribeConfigsResult {
-                error_code: self.config_error(resource.resource_type),
+                error_code: if is_misdirected { ErrorCode::INVALID_CONFIG } else { error_code },
                 resource_name: resource.resource_name,
                 configs: configs.into_iter().map(|it| config(it, source)).collect(),
                 ..Default::default()
@@ -370,6 +420,13 @@ impl State {
             if resource.resource_type == LINK_RESOURCE {
                 self.change_link(parse_change(&resource).unwrap());
                 response.responses.push(Default::default());
+                continue;
+            }
+            if resource.resource_type == REVOCATIONS_RESOURCE {
+                response.responses.push(alter_configs::AlterConfigsResourceResponse {
+                    error_code: self.revoke(resource.configs),
+                    ..Default::default()
+                });
                 continue;
             }
             for config in resource.configs {

@@ -10,8 +10,8 @@ use super::{Admin, ConfigChange, Error};
 
 /// Maximum number of users per request.
 const USERS_MAX: usize = 5000;
-/// The response of nodes that store no owners.
-const UNSUPPORTED: ErrorCode = ErrorCode::INVALID_REQUEST;
+/// The response of nodes that do not know a resource type.
+pub(super) const UNSUPPORTED: ErrorCode = ErrorCode::INVALID_REQUEST;
 
 impl Admin {
     /// Returns the owners by user name, or `None` if the broker does not support them.

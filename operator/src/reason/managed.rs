@@ -49,7 +49,7 @@ reasons! {
     }
 
     "KafkaUser",
-    "The first three reasons belong to `Ready` and `Reconciling`, and the others to `Stalled`. \
+    "The first four reasons belong to `Ready` and `Reconciling`, and the others to `Stalled`. \
      See also [Warnings](#warnings) and [Tenant rule violations](#tenant-rule-violations)." {
         [InSync]:
             "The user matches the spec.";
@@ -60,6 +60,25 @@ reasons! {
         WaitingForPassword:
             "The Secret in `passwordFrom` does not exist.",
             "Create it.";
+        Revoking:
+            "The brokers in `status.revocation.unconfirmedBrokers` may still accept the revoked \
+             credentials.",
+            "If it lasts, reconnect or upgrade those brokers, or delete their pods.";
+        PasswordRevoked:
+            "`passwordFrom` still has the password that `revoke` locked out.",
+            "Change the password.";
+        PasswordSourceUnlabeled:
+            "`secretTemplate` could export the password, and the Secret in `passwordFrom` does not \
+             allow that.",
+            "Give that Secret the label `kafka.barnabas.dev/password-source=true`.";
+        CertificatesRevoked:
+            "A `tls-external` user has the name of a revoked `tls` user, so the brokers reject its \
+             certificate.",
+            "Use another name, or the type `tls`.";
+        TooManyRevocations:
+            "The namespace has too many [revoked names](../applications/users.md#user-records) to \
+             get another user.",
+            "Reuse one of those names, or wait until they expire.";
         UserExists:
             "The user already exists in Kafka, with a password or permissions that the spec \
              omits. A tenant cannot take over any user that its namespace does not own.",

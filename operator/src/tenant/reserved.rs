@@ -1,8 +1,8 @@
 //! User names that belong to a tenant's namespace. No I/O.
 //!
-//! A tenant can get a certificate for any name that begins with its namespace and a dot. The
-//! certificate cannot be revoked. So a KafkaUser in the cluster's own namespace must not have such
-//! a name: the tenant could act with its ACLs.
+//! A tenant can get a certificate for any name that begins with its namespace and a dot. So a
+//! KafkaUser in the cluster's own namespace must not have such a name: the tenant could act with
+//! its ACLs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub(super) fn certified(tenant_users: &[Arc<KafkaUser>]) -> BTreeSet<String> {
 /// get certificates, if known, and `is_certified` whether it has one for this name.
 ///
 /// A user that works already only gets a warning, unless the tenant has a certificate. A rejection
-/// is final, because certificates outlive the tenant's resources and its grant.
+/// is final, because not every broker may have applied the revocation of a certificate yet.
 pub(super) fn check(
     user: &KafkaUser,
     namespace: &str,
@@ -60,7 +60,7 @@ pub(super) fn check(
     let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
     let message = format!(
         "names starting with \"{namespace}.\" are reserved for the tenant in namespace \
-         {namespace}, which may hold a certificate for {}: recreate this KafkaUser with a \
+         {namespace}, which may hold a credential for {}: recreate this KafkaUser with a \
          different userName",
         user.user_name()
     );

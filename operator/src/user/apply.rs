@@ -9,7 +9,7 @@ use crate::kafka::{Admin, ApiError, Error, ResultsByName};
 /// Maximum number of ACLs per request.
 const ACLS_MAX: usize = 1000;
 /// Maximum number of users per credentials request.
-const CREDENTIALS_MAX: usize = 100;
+pub(super) const CREDENTIALS_MAX: usize = 100;
 /// Maximum number of users per quota request.
 const QUOTAS_MAX: usize = 1000;
 /// Maximum number of groups per config request.

@@ -5,7 +5,8 @@
 //! gets anything, and removed when all of that is revoked.
 //!
 //! The entries are in ConfigMaps in the cluster's namespace, out of reach of tenants. These have no
-//! owner, because the cluster's volumes outlive the KafkaCluster.
+//! owner, because the cluster's volumes outlive the KafkaCluster. Revocations have a ledger
+//! of their own, because they outlive their resources.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams};
 use kube::{Client, Error, ResourceExt};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
@@ -34,6 +36,21 @@ const DATA: &str = "users.json";
 const PAGE_BYTES_MAX: usize = 128 * 1024;
 /// Backoff after Kubernetes rejects a request, for example because of RBAC or a quota.
 pub(super) const REJECTED_RETRY: Duration = Duration::from_secs(30);
+
+/// The entry type of a [`Ledger`].
+pub(super) trait Recorded:
+    Clone + Default + PartialEq + Serialize + DeserializeOwned
+{
+    /// The part of the ConfigMaps' names that tells the ledgers of a cluster apart.
+    const KIND: &str;
+
+    /// Completes an entry that was made before the `stored` one could be read.
+    fn merge(self, stored: &Self) -> Self;
+
+    fn size_bytes(&self, id: &str) -> usize {
+        id.len() + serde_json::to_vec(self).map_or(0, |text| text.len())
+    }
+}
 
 /// The Kafka users and groups that one KafkaUser manages.
 ///
@@ -56,6 +73,21 @@ pub(super) struct Entry {
     /// Whether the resource is known to be deleted.
     #[serde(rename = "isDeleted", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted: bool,
+    /// The highest `authentication.revoke` that needs no further revocation, if known.
+    #[serde(rename = "revoke", default, skip_serializing_if = "Option::is_none")]
+    pub revoke: Option<i64>,
+    /// Whether the user may have a certificate from the operator. Release 0.5.0 did not record it.
+    #[serde(rename = "hasCertificate", default, skip_serializing_if = "Option::is_none")]
+    pub has_certificate: Option<bool>,
+}
+
+impl Recorded for Entry {
+    const KIND: &str = "users";
+
+    fn merge(self, stored: &Self) -> Self {
+        let has_certificate = self.has_certificate.max(stored.has_certificate);
+        Self { revoke: self.revoke.max(stored.revoke), has_certificate, ..self }
+    }
 }
 
 impl Entry {
@@ -105,28 +137,23 @@ impl Entry {
             .collect();
         Some(Claimant { resource, claims, had_access: true })
     }
-
-    fn size_bytes(&self, uid: &str) -> usize {
-        uid.len() + serde_json::to_vec(self).map_or(0, |text| text.len())
-    }
 }
 
 /// The content of one ConfigMap.
 #[derive(Default)]
-struct Page {
-    /// By the uid of the resource.
-    entries: BTreeMap<String, Entry>,
+struct Page<E> {
+    entries: BTreeMap<String, E>,
     size_bytes: usize,
     is_dirty: bool,
 }
 
-/// The entries of one cluster. Changes take effect in memory at once, and are durable after
-/// [`Ledger::save`].
-pub(super) struct Ledger {
+/// The entries of one cluster, each under an ID: a resource's UID or a user's name. Changes take
+/// effect in memory at once, and are durable after [`Ledger::save`].
+pub(super) struct Ledger<E = Entry> {
     key: ClusterKey,
     api: Api<ConfigMap>,
-    pages: BTreeMap<usize, Page>,
-    /// Uids of the entries that were never stored.
+    pages: BTreeMap<usize, Page<E>>,
+    /// IDs of the entries that were never stored.
     unsaved: BTreeSet<String>,
     is_loaded: bool,
     /// When and why Kubernetes rejected the last request.
@@ -134,6 +161,13 @@ pub(super) struct Ledger {
 }
 
 impl Ledger {
+    /// Records that a resource is deleted.
+    pub(super) fn mark_deleted(&mut self, uid: &str) {
+        self.update(uid, |entry| entry.is_deleted = true);
+    }
+}
+
+impl<E: Recorded> Ledger<E> {
     /// The ledger of a cluster, not loaded yet.
     #[must_use]
     pub(super) fn new(client: Client, key: ClusterKey) -> Self {
@@ -142,70 +176,70 @@ impl Ledger {
         Self { key, api, pages, unsaved, is_loaded: false, rejection: None }
     }
 
-    /// The entry of a resource.
     #[must_use]
-    pub(super) fn get(&self, uid: &str) -> Option<&Entry> {
-        self.pages.values().find_map(|page| page.entries.get(uid))
+    pub(super) fn get(&self, id: &str) -> Option<&E> {
+        self.pages.values().find_map(|page| page.entries.get(id))
     }
 
-    /// All entries, with the uids of their resources.
-    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Entry)> {
+    /// All entries, with their IDs.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &E)> {
         self.pages.values().flat_map(|page| &page.entries)
     }
 
-    /// Adds or replaces the entry of a resource.
-    pub(super) fn put(&mut self, uid: &str, entry: Entry) {
-        let is_unsaved = match self.get(uid) {
+    /// Adds or replaces an entry.
+    pub(super) fn put(&mut self, id: &str, entry: E) {
+        let is_unsaved = match self.get(id) {
             Some(old) if *old == entry => return,
-            Some(_) => self.unsaved.contains(uid),
+            Some(_) => self.unsaved.contains(id),
             None => true,
         };
         // An entry stays in its page if it fits, so that one write replaces it.
-        let current_page = self.pages.iter().find(|(_, page)| page.entries.contains_key(uid));
+        let current_page = self.pages.iter().find(|(_, page)| page.entries.contains_key(id));
         let current_page = current_page.map(|(number, _)| *number);
-        self.remove(uid);
-        let size_bytes = entry.size_bytes(uid);
+        self.remove(id);
+        let size_bytes = entry.size_bytes(id);
         let fits = |number: &usize| {
             self.pages.get(number).is_none_or(|page| page.size_bytes + size_bytes <= PAGE_BYTES_MAX)
         };
         let number = current_page.into_iter().chain(0..=self.pages.len()).find(fits);
         let page = self.pages.entry(number.unwrap_or_default()).or_default();
-        page.entries.insert(uid.to_owned(), entry);
+        page.entries.insert(id.to_owned(), entry);
         page.size_bytes += size_bytes;
         page.is_dirty = true;
         if is_unsaved {
-            self.unsaved.insert(uid.to_owned());
+            self.unsaved.insert(id.to_owned());
         }
     }
 
-    /// Records that a resource is deleted.
-    pub(super) fn mark_deleted(&mut self, uid: &str) {
-        if let Some(entry) = self.get(uid).cloned() {
-            self.put(uid, Entry { is_deleted: true, ..entry });
+    /// Changes an entry, if it exists.
+    pub(super) fn update(&mut self, id: &str, change: impl FnOnce(&mut E)) {
+        if let Some(mut entry) = self.get(id).cloned() {
+            change(&mut entry);
+            self.put(id, entry);
         }
     }
 
-    /// Removes the entry of a resource.
-    pub(super) fn remove(&mut self, uid: &str) {
-        self.unsaved.remove(uid);
+    /// Removes an entry.
+    pub(super) fn remove(&mut self, id: &str) {
+        self.unsaved.remove(id);
         for page in self.pages.values_mut() {
-            if let Some(entry) = page.entries.remove(uid) {
-                page.size_bytes -= entry.size_bytes(uid);
+            if let Some(entry) = page.entries.remove(id) {
+                page.size_bytes -= entry.size_bytes(id);
                 page.is_dirty = true;
             }
         }
     }
 
-    /// Whether the entry of a resource survives a restart of the operator.
+    /// Whether an entry survives a restart of the operator.
     #[must_use]
-    pub(super) fn is_stored(&self, uid: &str) -> bool {
-        self.get(uid).is_some() && !self.unsaved.contains(uid)
+    pub(super) fn is_stored(&self, id: &str) -> bool {
+        self.get(id).is_some() && !self.unsaved.contains(id)
     }
 
     /// Whether an entry is only in memory because Kubernetes rejects reads or writes.
     #[must_use]
-    pub(super) fn is_rejected(&self, uid: &str) -> bool {
-        self.rejection.is_some() && self.unsaved.contains(uid)
+    pub(super) fn is_rejected(&self, id: &str) -> bool {
+        self.rejection.is_some() && self.unsaved.contains(id)
     }
 
     /// Whether the stored entries have been read.
@@ -239,8 +273,9 @@ impl Ledger {
         let pages = stored.iter().filter_map(|map| self.parse(map)).collect();
         let newer = std::mem::replace(&mut self.pages, pages);
         self.unsaved.clear();
-        for (uid, entry) in newer.into_values().flat_map(|page| page.entries) {
-            self.put(&uid, entry);
+        for (id, entry) in newer.into_values().flat_map(|page| page.entries) {
+            let entry = self.get(&id).into_iter().fold(entry, E::merge);
+            self.put(&id, entry);
         }
         (self.is_loaded, self.rejection) = (true, None);
         Ok(())
@@ -292,14 +327,14 @@ impl Ledger {
 
     /// Cluster and pool names have no dots, so no other ConfigMap of the operator has this prefix.
     fn prefix(&self) -> String {
-        format!("{}.users.", self.key.cluster)
+        format!("{}.{}.", self.key.cluster, E::KIND)
     }
 
-    fn parse(&self, map: &ConfigMap) -> Option<(usize, Page)> {
+    fn parse(&self, map: &ConfigMap) -> Option<(usize, Page<E>)> {
         let name = map.name_any();
         let number = name.strip_prefix(&self.prefix())?.parse().ok()?;
         let text = map.data.as_ref().and_then(|data| data.get(DATA)).map_or("", String::as_str);
-        let entries: BTreeMap<String, Entry> = match serde_json::from_str(text) {
+        let entries: BTreeMap<String, E> = match serde_json::from_str(text) {
             Ok(entries) => entries,
             Err(error) => {
                 let namespace = &self.key.namespace;
@@ -307,7 +342,7 @@ impl Ledger {
                 return None;
             }
         };
-        let size_bytes = entries.iter().map(|(uid, entry)| entry.size_bytes(uid)).sum();
+        let size_bytes = entries.iter().map(|(id, entry)| entry.size_bytes(id)).sum();
         Some((number, Page { entries, size_bytes, is_dirty: false }))
     }
 
@@ -380,14 +415,17 @@ mod tests {
     async fn early_entries_do_not_overwrite_stored_entries() {
         let api = FakeApi::default();
         let mut ledger = loaded(&api).await;
-        ledger.put("old", entry(1));
+        let old = Entry { revoke: Some(3), has_certificate: Some(true), ..entry(1) };
+        ledger.put("old", old.clone());
         ledger.save().await.unwrap();
         let mut ledger = Ledger::new(api.client(), ledger.key.clone());
         ledger.put("new", entry(1));
+        ledger.put("old", Entry { has_certificate: Some(false), ..entry(2) });
         ledger.save().await.unwrap();
         assert!(!ledger.is_stored("new"));
         ledger.load().await.unwrap();
         ledger.save().await.unwrap();
         assert_eq!(loaded(&api).await.entries().count(), 2);
+        assert_eq!(ledger.get("old"), Some(&Entry { users: entry(2).users, ..old }));
     }
 }

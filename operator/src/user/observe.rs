@@ -41,7 +41,8 @@ pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<ObservedUs
     let ownable = users.iter().filter(|user| may_have_owner(user));
     let ownable: Vec<String> = ownable.map(|user| user.name.clone()).collect();
     let owners = admin.user_owners(&ownable).await?;
-    Ok(ObservedUsers { acls, credentials, quotas, owners, groups, supports_ranges })
+    let revoked = BTreeMap::new();
+    Ok(ObservedUsers { acls, credentials, quotas, owners, groups, supports_ranges, revoked })
 }
 
 /// Reads the ACLs, credentials and quotas of all users.

@@ -6,6 +6,7 @@ use barnabas_metadata::tenant::UserOwner;
 use barnabas_security::sasl::ScramMechanism;
 use barnabas_wire::ErrorCode;
 
+use super::revocation::Revoked;
 use super::step::{UserChange, UserStep, difference};
 use super::validate::User;
 use super::{groups, ranges};
@@ -29,6 +30,8 @@ pub(super) struct ObservedUsers {
     pub groups: ResultsByName<Configs>,
     /// Whether ACLs can have CIDR ranges. Queried only if a user has one.
     pub supports_ranges: bool,
+    /// What is revoked of each user, according to Kafka and the ledger.
+    pub revoked: BTreeMap<String, Revoked>,
 }
 
 /// The non-secret properties of a user's desired password.
@@ -97,7 +100,8 @@ pub(super) fn obstacle(user: &User, observed: &ObservedUsers) -> Option<UserStep
     let rejection = || user.groups.keys().find_map(rejection);
     let obstacle = ranges::obstacle(user, observed.supports_ranges);
     let obstacle = obstacle.or_else(|| user.obstacle.clone()).or_else(rejection);
-    obstacle.or_else(|| groups::takeover_conflict(&user.groups, &observed.groups))
+    let obstacle = obstacle.or_else(|| groups::takeover_conflict(&user.groups, &observed.groups));
+    obstacle.or_else(|| observed.revoked.get(&user.name)?.obstacle(user))
 }
 
 /// Blocks the takeover of an existing user if that would remove or replace anything, which could

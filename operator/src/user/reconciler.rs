@@ -1,9 +1,11 @@
 //! Reconciles batches of KafkaUsers. [`crate::worker`] schedules the batches.
 
+mod confirm;
 mod converge;
 mod records;
 mod report;
 mod restore;
+mod revoke;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +24,7 @@ use self::report::{UserReport, is_same_status};
 use super::broker_tenants::BrokerTenants;
 use super::ledger::Ledger;
 use super::ownership::{self, Claimant, Entity};
+use super::revocation::Record;
 use super::secrets::{Secrets, erase_if_ownerless};
 use super::validate::{User, users};
 use super::{FINALIZER, status, tenancy};
@@ -30,8 +33,9 @@ use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::Admin;
 use crate::key::ClusterKey;
-use crate::managed::{Name, WorkerContext};
+use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
+use crate::reason::Reason;
 use crate::tenant::{Amounts, Grant, TenancyDecisions, UsageKind, check_tenancy};
 use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
@@ -44,6 +48,14 @@ pub(crate) struct UserReconciler {
     /// The last written statuses by UID, because the watch cache lags.
     written: BTreeMap<String, KafkaUserStatus>,
     ledger: Ledger,
+    /// By user name.
+    revocations: Ledger<Record>,
+    /// The ID of the broker that last described revocations.
+    last_broker: i32,
+    /// Whether this reconciliation leaves an `authentication.revoke` to the next.
+    defers_revocation: bool,
+    /// The resources of this reconciliation that wait for their revocation.
+    revoking: Vec<Name>,
     broker_tenants: BrokerTenants,
     /// UIDs of the resources in this reconciliation that exist only in the ledger.
     gone: BTreeSet<String>,
@@ -61,6 +73,7 @@ impl Reconciler for UserReconciler {
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaUser>>) -> Self {
         let admin = context.connections.admin(&key);
         let ledger = Ledger::new(context.client.clone(), key.clone());
+        let revocations = Ledger::new(context.client.clone(), key.clone());
         let (secrets, written, broker_tenants, gone, unconfirmed) = Default::default();
         Self {
             key,
@@ -69,6 +82,10 @@ impl Reconciler for UserReconciler {
             secrets,
             written,
             ledger,
+            revocations,
+            last_broker: 0,
+            defers_revocation: false,
+            revoking: Vec::new(),
             broker_tenants,
             gone,
             unconfirmed,
@@ -89,7 +106,9 @@ impl Reconciler for UserReconciler {
     }
 
     fn is_resync_urgent(&self) -> bool {
-        self.context.connections.pending_hold(&self.key).is_some() || self.held_cluster().is_some()
+        self.context.connections.pending_hold(&self.key).is_some()
+            || self.held_cluster().is_some()
+            || self.revocations.entries().any(|(_, it)| it.is_stored && it.awaits_brokers())
     }
 
     async fn reconcile(
@@ -104,7 +123,9 @@ impl Reconciler for UserReconciler {
             }
             return result.map(|()| Vec::new());
         }
-        Box::pin(self.reconcile_users(resources, full)).await.map(|()| Vec::new())
+        Box::pin(self.reconcile_users(resources, full)).await?;
+        // Requeueing after each resync would keep the worker busy while a broker is cut off.
+        Ok(if full { Vec::new() } else { std::mem::take(&mut self.revoking) })
     }
 }
 
@@ -173,7 +194,7 @@ impl UserReconciler {
             if !Box::pin(self.can_take_over(&all[at].resource)).await {
                 continue;
             }
-            self.record(&all[at].resource);
+            self.record_successor(&old.resource.uid().unwrap_or_default(), &all[at].resource);
             all[at] = self.claimant(&all[at].resource, decisions);
             if at >= batch_len {
                 all.swap(at, batch_len);
@@ -212,6 +233,11 @@ impl UserReconciler {
             UsageKind::Users,
             std::mem::take(&mut decisions.used),
         );
+        let members = self.context.members_of(&self.key);
+        let newcomers = members
+            .iter()
+            .filter(|it| !it.is_cross_namespace() && !is_deleted(it) && !self.is_taken_over(it));
+        tenancy::reserve_tenant_users(newcomers, &tenant_users, &mut decisions);
         let (client, tenants) = (&self.context.client, &self.context.tenants);
         tenants.reserve_names(client, &self.key, batch, &tenant_users, &mut decisions).await;
         decisions
@@ -222,6 +248,7 @@ impl UserReconciler {
         resources: &[Arc<KafkaUser>],
         full: bool,
     ) -> Result<(), ReconcileError> {
+        (self.defers_revocation, self.revoking) = Default::default();
         if full {
             let uids: BTreeSet<String> = resources.iter().filter_map(|it| it.uid()).collect();
             self.written.retain(|uid, _| uids.contains(uid));
@@ -229,7 +256,7 @@ impl UserReconciler {
         }
         let hold = self.context.connections.pending_hold(&self.key).filter(|_| full);
         // Access is revoked even if this fails.
-        let loaded = self.ledger.load().await;
+        let loaded = self.load_records().await;
         self.record_all(resources);
         // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
@@ -239,9 +266,10 @@ impl UserReconciler {
         let users = self.users(resources, gone, &decisions).await;
         let users = users.as_slice();
         if users.is_empty() {
-            self.context.connections.confirm_revocations(&self.key, hold);
+            let is_done = Box::pin(self.store_without_users(full)).await?;
+            self.context.connections.confirm_revocations(&self.key, hold.filter(|_| is_done));
             loaded?;
-            return self.ledger.save().await.map_err(ReconcileError::from);
+            return self.save_records().await.map_err(ReconcileError::from);
         }
         let stopped = self.context.cluster(&self.key).and_then(|it| it.stopped());
         if stopped.is_some() || !self.context.cluster_exists(&self.key) {
@@ -261,9 +289,12 @@ impl UserReconciler {
                 for report in &mut reports {
                     status::add_warnings(&mut report.status, &report.user, &decisions, now);
                     self.warn_if_unrecorded(report, now);
+                    if report.has_reason(Reason::Revoking) {
+                        self.revoking.push(report.user.resource.full_name());
+                    }
                 }
                 // A broker partitioned from the controllers would reject requests indefinitely.
-                if full && reports.iter().any(UserReport::is_retrying) {
+                if full && reports.iter().any(|it| it.has_reason(Reason::TryingAgain)) {
                     self.admin.switch_broker().await;
                 }
                 self.write_reports(reports).await
@@ -329,7 +360,7 @@ impl UserReconciler {
             );
             self.reset_if_released(report);
         }
-        let saved = self.ledger.save().await;
+        let saved = self.save_records().await;
         let changed = reports.into_iter().filter(|report| self.needs_write(report));
         let writes = changed.map(|report| {
             let api = self.context.api_of(&report.user.resource);

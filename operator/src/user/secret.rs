@@ -23,6 +23,8 @@ use crate::reason::Reason;
 /// Annotation that records whether the password came from `passwordFrom`. Always written, since an
 /// apply cannot remove a value set by a restore from backup.
 const CHOSEN: &str = "kafka.barnabas.dev/password-from";
+/// Annotation with the `authentication.revoke` under which the credential was issued.
+const REVOKE: &str = "kafka.barnabas.dev/revoke";
 /// Present in every user Secret.
 pub(super) const PROTOCOL: &str = "security.protocol";
 pub(super) const PASSWORD: &str = "password";
@@ -251,6 +253,29 @@ pub(super) fn is_chosen(found: &Secret) -> bool {
         && found.annotations().get(CHOSEN).is_some_and(|it| it == "true")
 }
 
+/// The `authentication.revoke` under which the Secret's credential was issued, if it has one.
+#[must_use]
+pub(super) fn issued_under(found: &Secret) -> Option<i64> {
+    text(found, PASSWORD).or(text(found, KEY))?;
+    Some(found.annotations().get(REVOKE).and_then(|it| it.parse().ok()).unwrap_or_default())
+}
+
+/// Records [`issued_under`]. An apply could not remove the annotation from a restored Secret.
+pub(super) fn set_issued_under(desired: &mut Secret, found: Option<&Secret>, revoke: i64) {
+    if revoke > 0 || found.is_some_and(|it| it.annotations().contains_key(REVOKE)) {
+        desired.annotations_mut().insert(REVOKE.to_owned(), revoke.to_string());
+    }
+}
+
+/// Removes a credential that is older than `revoke`, so that it is neither reused nor kept for an
+/// overlap. Returns it if it is a password.
+pub(super) fn take_revoked(found: &mut Secret, revoke: i64) -> Option<ByteString> {
+    issued_under(found).filter(|issued| *issued < revoke)?;
+    let data = found.data.as_mut()?;
+    data.remove(KEY);
+    data.remove(PASSWORD)
+}
+
 /// Whether the Secret specifies this SCRAM mechanism.
 #[must_use]
 pub(super) fn uses_mechanism(found: &Secret, mechanism: ScramMechanism) -> bool {
@@ -285,6 +310,7 @@ pub(super) fn is_up_to_date(found: &Secret, desired: &Secret) -> bool {
         && desired.owner_references().iter().all(|owner| is_owner(&owner.uid))
         && secret_template::is_applied(found, desired)
         && is_chosen(found) == is_chosen(desired)
+        && issued_under(found) == issued_under(desired)
 }
 
 /// Whether the operator created the Secret for a user rather than a cluster.

@@ -10,6 +10,7 @@ use barnabas_crds::user::{AuthenticationType, PasswordSource, Rotation};
 use barnabas_security::sasl::{self, ScramMechanism};
 use futures::{StreamExt, TryStreamExt};
 use jiff::Timestamp;
+use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, Patch, PatchParams};
 use kube::{Client, Error, ResourceExt};
@@ -20,6 +21,7 @@ use super::client_config::{access, config_hashes};
 use super::keystores;
 use super::password::{self, Password};
 use super::plan::{self, ExpectedPassword, ObservedUsers};
+use super::revocation::{self, Floor};
 use super::rotation::{RotationState, rotate};
 use super::secret::{self, Credential, secret};
 use super::secret_template;
@@ -31,7 +33,7 @@ use crate::fingerprint;
 use crate::k8s::patch;
 use crate::k8s::secret::{SecretWrite, apply_secret, has_owner_label};
 use crate::pkcs12;
-use crate::pki::{CaSet, Identity};
+use crate::pki::CaSet;
 use crate::reason::Reason;
 use crate::view::ClusterView;
 
@@ -42,6 +44,8 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of other Secrets that a full resync rereads, least recently read first. This bounds
 /// how soon the password of a deleted Secret is replaced.
 pub(super) const RECHECK_MAX: usize = 32;
+/// The label by which a Secret allows `passwordFrom` together with `secretTemplate`.
+const PASSWORD_SOURCE: &str = "kafka.barnabas.dev/password-source";
 /// HTTP status when the Secret was created concurrently.
 const CONFLICT: u16 = 409;
 
@@ -192,11 +196,12 @@ impl Secrets {
         full: bool,
     ) -> kube::Result<PreparedSecrets> {
         let config_hashes = config_hashes(cluster_info.cluster, cluster_info.trust);
+        let floor = |user: &User| observed.revoked.get(&user.name).map_or_default(|it| it.floor);
         let config_hash = |user: &User| {
             let spec = &user.resource.spec;
             // A full resync may be the first reconciliation to see a changed template.
-            let template = fingerprint::fnv(&format!("{:?}", spec.secret_template));
-            config_hashes((&spec.authentication).into()) ^ template
+            let own = fingerprint::fnv(&format!("{:?} {:?}", spec.secret_template, floor(user)));
+            config_hashes((&spec.authentication).into()) ^ own
         };
         let in_kafka = |user: &User| -> Vec<i32> {
             let all = observed.credentials.get(&user.name).into_iter().flatten();
@@ -204,9 +209,8 @@ impl Secrets {
         };
         let reads = self.due(users, observed, full, config_hash).into_iter().map(|user| {
             let (hash, in_kafka) = (config_hash(user), in_kafka(user));
-            async move {
-                Ok::<_, Error>((user, prepare(client, cluster_info, user, hash, in_kafka).await?))
-            }
+            let prepared = prepare(client, cluster_info, user, hash, in_kafka, floor(user));
+            async move { Ok::<_, Error>((user, prepared.await?)) }
         });
         let read: Vec<_> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
@@ -270,17 +274,19 @@ impl Secrets {
     }
 }
 
+/// Reads a resource's Secret. One that has another owner counts as missing.
+pub(super) async fn read(client: &Client, resource: &KafkaUser) -> kube::Result<Option<Secret>> {
+    let api: Api<Secret> =
+        Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
+    let found = api.get_opt(&resource.name_any()).await?;
+    Ok(found.filter(|found| secret::ownership_conflict(resource, found).is_none()))
+}
+
 /// Returns the iteration counts of the valid passwords in a user's Secret. The list is empty if the
 /// Secret was deleted, and `None` if it is unreadable.
 pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<i32>> {
     let resource = &*user.resource;
-    let api: Api<Secret> =
-        Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
-    let found = api.get_opt(&resource.name_any()).await.ok()?;
-    let Some(found) = found.filter(|found| secret::ownership_conflict(resource, found).is_none())
-    else {
-        return Some(Vec::new());
-    };
+    let Some(found) = read(client, resource).await.ok()? else { return Some(Vec::new()) };
     let current = secret::stored_password(&found)
         .map(|(text, nonce)| Password { text, nonce, is_chosen: false }.expected().iterations);
     let (rotation, now) = (resource.spec.authentication.rotation.as_ref(), Timestamp::now());
@@ -296,17 +302,14 @@ async fn prepare(
     user: &User,
     config_hash: u64,
     in_kafka: Vec<i32>,
+    floor: Floor,
 ) -> kube::Result<Result<PreparedSecret, UserStep>> {
-    let resource = &*user.resource;
-    let access = match access(
-        cluster_info.cluster,
-        cluster_info.trust,
-        (&resource.spec.authentication).into(),
-    ) {
+    let (resource, ClusterInfo { cluster, trust }) = (&*user.resource, cluster_info);
+    let access = match access(cluster, trust, (&resource.spec.authentication).into()) {
         Ok(access) => access,
         Err(step) => return Ok(Err(*step)),
     };
-    if let Some(step) = strimzi::check_name(resource, cluster_info.cluster.layout()) {
+    if let Some(step) = strimzi::check_name(resource, cluster.layout()) {
         return Ok(Err(step));
     }
     let name = resource.name_any();
@@ -320,21 +323,18 @@ async fn prepare(
     {
         return Ok(Err(step));
     }
-    let clients = cluster_info
-        .cluster
-        .layout()
-        .inherits_user_secrets()
-        .then_some(&cluster_info.trust.clients);
+    let clients = cluster.layout().inherits_user_secrets().then_some(&trust.clients);
     let inherited = found.as_mut().filter(|_| clients.is_some());
     let is_inherited = inherited.is_some_and(|it| strimzi::inherit(it, &rand::random()));
     let now = Timestamp::now().as_second();
     let (credential, rotation_state) =
-        match resolve_credential(&api, cluster_info.trust, user, now, found.as_ref()).await? {
+        match resolve_credential(&api, trust, user, now, found.clone(), floor).await? {
             Ok(resolved) => resolved,
             Err(step) => return Ok(Err(step)),
         };
     let credential = make_distinct(credential, found.as_ref().filter(|_| !is_inherited), &in_kafka);
     let mut desired = secret(resource, &access, &credential);
+    secret::set_issued_under(&mut desired, found.as_ref(), floor.revoke);
     let rotation_state = rotation_state.map(|rotation_state| {
         rotation_state.store(&mut desired);
         RotationSchedule::new(rotation_state, resource.spec.authentication.rotation.as_ref(), now)
@@ -384,13 +384,16 @@ async fn resolve_credential(
     trust: &ClusterTrust,
     user: &User,
     now: i64,
-    found: Option<&Secret>,
+    mut found: Option<Secret>,
+    floor: Floor,
 ) -> kube::Result<Result<(Credential, Option<RotationState>), UserStep>> {
     let authentication = &user.resource.spec.authentication;
+    let revoked = found.as_mut().and_then(|found| secret::take_revoked(found, floor.revoke));
+    let found = found.as_ref();
     if let Some(mechanism) = user.mechanism {
         let chosen = match &authentication.password_from {
             None => None,
-            Some(source) => match chosen(api, source).await? {
+            Some(source) => match chosen(api, &user.resource, source, revoked).await? {
                 Ok(chosen) => Some(chosen),
                 Err(step) => return Ok(Err(step)),
             },
@@ -407,9 +410,11 @@ async fn resolve_credential(
         }
         _ => return Ok(Ok((Credential::Unknown, None))),
     }
-    let is_reusable =
-        |existing: &Identity| trust.clients.is_current(existing, &user.name, &[], now);
-    let existing = found.and_then(secret::stored_certificate).filter(is_reusable);
+    let existing = found.and_then(secret::stored_certificate);
+    let carried = existing.as_ref().map_or(0, |it| revocation::carried(it, now * 1000));
+    let existing = existing.filter(|existing| {
+        carried >= floor.certificates && trust.clients.is_current(existing, &user.name, &[], now)
+    });
     if existing.is_none() && !trust.clients.is_signer_trusted(now) {
         let message = "waiting two minutes for the brokers to trust the new CA";
         return Ok(Err(UserStep::Wait {
@@ -417,7 +422,9 @@ async fn resolve_credential(
             message: message.to_owned(),
         }));
     }
-    let identity = existing.map_or_else(|| trust.clients.issue(&user.name, &[], now), Ok);
+    let number = floor.certificates.max(carried);
+    let identity =
+        existing.map_or_else(|| trust.clients.issue_to_user(&user.name, number, now), Ok);
     let identity = identity.map_err(|error| certificate_failed(&error));
     let complete = |identity| Credential::Certificate(trust.clients.append_chain(identity));
     Ok(identity.map(|identity| (complete(identity), None)))
@@ -473,10 +480,12 @@ fn certificate_failed(error: &impl Display) -> UserStep {
     UserStep::stall(Reason::CertificateFailed, format!("failed to issue a certificate: {error}"))
 }
 
-/// Reads the `passwordFrom` password.
+/// Reads the `passwordFrom` password, which must differ from a `revoked` one.
 async fn chosen(
     api: &Api<Secret>,
+    resource: &KafkaUser,
     source: &PasswordSource,
+    revoked: Option<ByteString>,
 ) -> kube::Result<Result<sasl::Secret, UserStep>> {
     let PasswordSource { name, key } = source;
     let found = match api.get_opt(name).await {
@@ -487,7 +496,21 @@ async fn chosen(
         let message = format!("there is no Secret {name}: create it, with the password as {key}");
         return Ok(Err(UserStep::Wait { reason: Reason::WaitingForPassword, message }));
     };
+    // Other controllers copy Secrets with certain labels or annotations to other namespaces.
+    let template = resource.spec.secret_template.as_ref();
+    let may_export = template.is_some_and(|it| !it.labels.is_empty() || !it.annotations.is_empty());
+    if may_export && found.labels().get(PASSWORD_SOURCE).is_none_or(|it| it != "true") {
+        let message = format!(
+            "the labels and annotations of secretTemplate could export the content of Secret \
+             {name}: allow this by giving that Secret the label {PASSWORD_SOURCE}=true"
+        );
+        return Ok(Err(UserStep::stall(Reason::PasswordSourceUnlabeled, message)));
+    }
     let bytes = found.data.as_ref().and_then(|data| data.get(key));
+    if revoked.is_some() && bytes == revoked.as_ref() {
+        let message = format!("key {key} of Secret {name} has the revoked password: change it");
+        return Ok(Err(UserStep::stall(Reason::PasswordRevoked, message)));
+    }
     let password = bytes.map_or(Err("is missing"), |bytes| password::chosen(&bytes.0));
     Ok(password.map_err(|why| {
         UserStep::stall(
@@ -569,209 +592,4 @@ fn rejected(name: &str, error: Error) -> kube::Result<UserStep> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::future::ready;
-    use std::sync::{Arc, Mutex};
-
-    use k8s_openapi::ByteString;
-    use serde_json::json;
-
-    use super::super::FINALIZER;
-    use super::super::plan::tests::resource;
-    use super::super::step::UserChange;
-    use super::super::validate::validate;
-    use super::*;
-    use crate::fake::http::{self, Request};
-    use crate::fake::store::ObjectStore;
-    use crate::user::client_config::ClientConnection;
-
-    #[tokio::test]
-    async fn omitting_stores_changes_secret_once_unless_restored() {
-        let user = resource(&json!({}), &json!({}));
-        let desired = secret(&user, &ClientConnection::default(), &Credential::Token);
-        let mut older = desired.clone();
-        older.data.as_mut().unwrap().remove("sasl.mechanism").unwrap();
-        keystores::add(&mut older, None, || [7; 32]).unwrap();
-        let prepared = |secret: &Secret| PreparedSecret {
-            credential: Credential::Token,
-            is_inherited: false,
-            desired: secret.clone(),
-            removal: None,
-            store_removal: keystores::removal(&older, secret),
-            config_hash: 0,
-            is_new: false,
-            is_written: false,
-            is_added: false,
-            rotation_state: None,
-        };
-        for (is_restored, changes) in [(false, 1), (true, 2)] {
-            let objects = Arc::new(Mutex::new(ObjectStore::default()));
-            let shared = Arc::clone(&objects);
-            let client = http::client(move |it: Request| ready(shared.lock().unwrap().handle(&it)));
-            if is_restored {
-                objects.lock().unwrap().put("secrets", json!(older));
-            } else {
-                assert_eq!(store(&client, &prepared(&older), false).await.unwrap(), None);
-            }
-            let before = objects.lock().unwrap().version;
-            assert_eq!(store(&client, &prepared(&desired), false).await.unwrap(), None);
-            let objects = objects.lock().unwrap();
-            assert_eq!(objects.version - before, changes);
-            assert_eq!(objects.get("secrets", "app").unwrap()["data"], json!(desired.data));
-        }
-    }
-
-    #[test]
-    fn secret_conflict_blocks_only_one_user() {
-        let rejection = |code: u16| {
-            let status = json!({"status": "Failure", "code": code, "message": "no"});
-            rejected("app", Error::Api(serde_json::from_value(status).unwrap()))
-        };
-        assert!(matches!(rejection(409), Ok(UserStep::Wait { reason: Reason::TryingAgain, .. })));
-        assert!(matches!(rejection(403), Ok(UserStep::Stall { .. })));
-        assert!(rejection(500).is_err(), "this is not about the Secret");
-    }
-
-    #[test]
-    fn recreated_secret_gets_distinct_iterations() {
-        let credential = || {
-            let password = Password::new(None, &[[7; 32], [8; 32]]);
-            Credential::Password(ScramMechanism::Sha512, password)
-        };
-        let password = |credential: Credential| match credential {
-            Credential::Password(_, password) => password,
-            other => panic!("{other:?}"),
-        };
-        // One of a thousand new passwords has the iterations of the old one.
-        let Password { text, nonce, .. } = password(credential());
-        let in_kafka = password(credential()).expected().iterations;
-        let new = password(make_distinct(credential(), None, &[in_kafka]));
-        assert_ne!(new.expected().iterations, in_kafka);
-        let texts = [("password", text), ("nonce", nonce)];
-        let data = texts.map(|(key, text)| (key.to_owned(), ByteString(text.reveal().into())));
-        let found = Secret { data: Some(data.into()), ..Secret::default() };
-        let existing = password(make_distinct(credential(), Some(&found), &[in_kafka]));
-        assert_eq!(
-            existing.expected().iterations,
-            in_kafka,
-            "existing password should keep its iteration count"
-        );
-    }
-
-    #[test]
-    fn removing_password_from_replaces_the_chosen_password_once() {
-        let user = resource(&json!({}), &json!({}));
-        let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access =
-            ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() };
-        let next = |found: Option<&Secret>, chosen: Option<&str>| {
-            let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
-            let (credential, _) = reuse_or_rotate(None, ScramMechanism::Sha512, found, new, 0);
-            secret(&user, &access, &credential)
-        };
-        let chosen = next(None, Some("mine"));
-        // Earlier releases wrote no annotation.
-        let mut older = chosen.clone();
-        older.metadata.annotations = None;
-        let upgraded = next(Some(&older), Some("mine"));
-        assert!(upgraded == chosen && !secret::is_up_to_date(&older, &upgraded));
-        let generated = next(Some(&chosen), None);
-        assert_ne!(secret::text(&generated, "password"), Some("mine"));
-        assert!(secret::is_up_to_date(&generated, &next(Some(&generated), None)));
-    }
-
-    #[test]
-    fn interrupted_rotation_resumes_with_new_password() {
-        const NOW: i64 = 1_800_000_000;
-        let spec = json!({"authentication": {"rotation": {"request": 1}}});
-        let user = validate(&resource(&json!({"finalizers": [FINALIZER]}), &spec));
-        let rotation = user.resource.spec.authentication.rotation.as_ref();
-        let old = Password::new(None, &[[7; 32], [8; 32]]);
-        let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access =
-            ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() };
-        let last = old.expected().iterations;
-        let found =
-            secret(&user.resource, &access, &Credential::Password(ScramMechanism::Sha512, old));
-        let mut in_kafka = BTreeMap::from([(ScramMechanism::Sha512, last)]);
-        // Each time, the operator crashes after updating Kafka and before writing the Secret.
-        for _ in 0..3 {
-            let new = Password::new(None, &rand::random());
-            let (credential, rotation_state) =
-                reuse_or_rotate(rotation, ScramMechanism::Sha512, Some(&found), new, NOW);
-            let iterations: Vec<i32> = in_kafka.values().copied().collect();
-            let credential = make_distinct(credential, Some(&found), &iterations);
-            assert!(is_added(&credential, Some(&found)), "can be set in Kafka first");
-            let Credential::Password(mechanism, password) = credential else {
-                panic!("expected a password")
-            };
-            let rotation_state = rotation_state.unwrap();
-            let expected = ExpectedPassword {
-                is_swapped: rotation_state.is_swapped,
-                last: rotation_state.last(rotation, NOW),
-                ..password.expected()
-            };
-            let credentials = BTreeMap::from([(user.name.clone(), in_kafka.clone())]);
-            let observed = ObservedUsers { credentials, ..ObservedUsers::default() };
-            // No other changes, so the clients' current password remains valid.
-            let change =
-                UserChange { password: Some(ScramMechanism::Sha256), ..UserChange::default() };
-            assert_eq!(plan::plan(&user, &observed, Some(expected)), UserStep::Change(change));
-            in_kafka.insert(mechanism, expected.iterations);
-        }
-        assert_eq!(in_kafka[&ScramMechanism::Sha512], last);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn rereads_only_possibly_changed_secrets() {
-        let users: Vec<User> = (0..50)
-            .map(|number: i32| {
-                let name = number.to_string();
-                validate(&resource(&json!({"name": name, "uid": name}), &json!({})))
-            })
-            .collect();
-        let users: Vec<&User> = users.iter().collect();
-        let expected =
-            ExpectedPassword { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
-        let credential = BTreeMap::from([(ScramMechanism::Sha512, 5000)]);
-        let credentials = users.iter().map(|user| (user.name.clone(), credential.clone()));
-        let mut observed =
-            ObservedUsers { credentials: credentials.collect(), ..ObservedUsers::default() };
-        let mut secrets = Secrets::default();
-        let due = |secrets: &Secrets, observed: &ObservedUsers, config_hash: u64| {
-            secrets.due(&users, observed, true, |_| config_hash).len()
-        };
-        assert_eq!(due(&secrets, &observed, 7), 50);
-        for user in &users {
-            let (expected, read_at) = (Some(expected), Instant::now());
-            let cached =
-                CachedSecret { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
-            secrets.cache(user, cached);
-        }
-        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX, "a Secret may have been deleted");
-        assert_eq!(due(&secrets, &observed, 8), 50, "the listener or its CA changed");
-        assert_eq!(
-            secrets.due(&users[..2], &observed, false, |_| 7).len(),
-            2,
-            "these have changed"
-        );
-        observed.credentials.remove("7");
-        assert_eq!(secrets.due(&users, &observed, true, |_| 7)[0].name, "7");
-        assert_eq!(due(&secrets, &observed, 7), 1 + RECHECK_MAX);
-        for user in &users {
-            let read_at = Instant::now();
-            let cached = CachedSecret {
-                expected: None,
-                expires: None,
-                config_hash: 7,
-                read_at,
-                rotates_at: None,
-            };
-            secrets.cache(user, cached);
-        }
-        observed.credentials.clear();
-        assert_eq!(due(&secrets, &observed, 7), 0, "these have no password to revoke");
-        tokio::time::advance(REFRESH_INTERVAL).await;
-        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX);
-    }
-}
+mod tests;

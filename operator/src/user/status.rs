@@ -59,6 +59,7 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
         groups: before.groups,
         secret_name: before.secret_name,
         certificate_expires: before.certificate_expires,
+        revocation: before.revocation,
         effective_grant: Some(resource.spec.effective_grant()),
     }
 }

@@ -1,6 +1,7 @@
 //! Tenant rules for KafkaUsers. No I/O.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use barnabas_crds::config::group::DEAD_LETTER_TOPIC;
 use barnabas_crds::user::AuthenticationType;
@@ -371,6 +372,47 @@ pub(super) fn permitted(
         claim.is_held || (claim.is_wanted && is_permitted(resource, decisions))
     });
     claims
+}
+
+/// Rejects each of the `newcomers` in the cluster's namespace that names a tenant's user. It does
+/// not matter which of the two is older, or whether the tenant's has been reconciled yet.
+pub(super) fn reserve_tenant_users<'a>(
+    newcomers: impl Iterator<Item = &'a Arc<KafkaUser>>,
+    tenant_users: &[Arc<KafkaUser>],
+    decisions: &mut TenancyDecisions,
+) {
+    let mut newcomers = newcomers.peekable();
+    if newcomers.peek().is_none() {
+        return;
+    }
+    let entitled = tenant_users.iter().filter(|it| {
+        it.metadata.deletion_timestamp.is_none()
+            && !decisions.foreign.contains(&it.uid().unwrap_or_default())
+    });
+    let reserved: BTreeMap<String, &Arc<KafkaUser>> =
+        entitled.map(|it| (it.user_name().into_owned(), it)).collect();
+    for resource in newcomers {
+        let (uid, name) = (resource.uid().unwrap_or_default(), resource.user_name());
+        let Some(tenant_user) = reserved.get(&*name) else { continue };
+        if decisions.unknown.contains(&tenant_user.uid().unwrap_or_default()) {
+            decisions.unknown.insert(uid);
+            continue;
+        }
+        let message = format!(
+            "user {name} belongs to the tenant in namespace {}: recreate this KafkaUser with a \
+             different userName, or after the tenant's is deleted",
+            tenant_user.namespace().unwrap_or_default()
+        );
+        decisions.foreign.insert(uid.clone());
+        decisions.rejected.insert(uid, Violation { rule: Reason::NameReserved, message });
+    }
+}
+
+/// Whether no KafkaTenant selects the resource's namespace.
+#[must_use]
+pub(super) fn is_ungranted(resource: &KafkaUser, decisions: &TenancyDecisions) -> bool {
+    let violation = resource.uid().and_then(|uid| decisions.rejected.get(&uid));
+    violation.is_some_and(|it| it.rule == Reason::NotGranted)
 }
 
 /// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant

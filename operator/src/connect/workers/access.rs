@@ -113,6 +113,7 @@ pub(super) fn user(
         type_,
         password_from: None,
         rotation: None,
+        revoke: None,
         service_accounts: Vec::new(),
         provider: None,
     };

@@ -26,7 +26,7 @@ use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
-use crate::kafka::ApiError;
+use crate::kafka::{ApiError, Revocations};
 use crate::reason::Reason;
 use crate::tenant::TenancyDecisions;
 use crate::user::ownership::{self, Entity};
@@ -62,9 +62,11 @@ impl UserReconciler {
         let cluster = self.context.cluster(&self.key).ok_or(ReconcileError::TrustNotLoaded)?;
         let trust = self.context.trust(&self.key)?;
         let cluster_info = ClusterInfo { cluster: &cluster, trust: &trust };
-        let observed = observe(&self.admin, &watched).await?;
+        let mut observed = observe(&self.admin, &watched).await?;
         let held: BTreeSet<String> = managed.iter().map(|user| user.name.clone()).collect();
-        let prepared = match loaded {
+        let due = self.due_revocations(&managed, decisions, loaded.is_ok()).await;
+        let saved = Box::pin(self.revoke(&due, &watched, &mut observed, full)).await?;
+        let prepared = match loaded.and(saved) {
             Ok(()) => self.prepare(&granted, &observed, decisions, cluster_info, full).await,
             Err(error) => Err(ReconcileError::Kube(error)),
         };
@@ -94,6 +96,7 @@ impl UserReconciler {
                 _ => {}
             }
         }
+        Box::pin(self.confirm(&held, &cluster, &mut observed)).await?;
         let reports = self.reports(users, &steps, &restricted, &observed, decisions, &cluster);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
@@ -156,15 +159,20 @@ impl UserReconciler {
                 steps.insert(user.name.clone(), step);
             }
         }
+        self.limit_revocations(users, &mut steps);
         let credentials = compute(password_updates(&prepared, &steps));
         self.take_over(users, &mut steps).await?;
         self.record_in_status(users, observed, &mut steps).await?;
         for user in users {
             if !user.is_leaving && applies_spec(steps.get(&user.name)) {
                 self.record(&user.resource);
+                steps.extend(self.record_grant(user).map(|wait| (user.name.clone(), wait)));
             }
         }
-        self.ledger.save().await?;
+        let recovered =
+            self.recover_numbers(users, &prepared, &steps, observed, cluster_info.trust);
+        self.save_records().await?;
+        self.store(&recovered, &Revocations::new()).await?;
         publish_secrets(&self.context.client, &self.admin, &prepared, &mut steps).await?;
         let cached = prepared
             .iter()

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::super::FINALIZER;
 use super::super::ledger::{Entry, REJECTED_RETRY};
+use super::super::revocation;
 use super::super::validate::User;
 use super::report::UserReport;
 use super::{UserReconciler, WRITES};
@@ -77,7 +78,33 @@ impl UserReconciler {
         let uid = resource.uid().unwrap_or_default();
         let id = self.cluster_id().or_else(|| self.ledger.get(&uid)?.cluster_id.clone());
         let claims = ownership::claims(resource, self.last_status(resource), true);
-        self.ledger.put(&uid, Entry::new(resource, claims, id));
+        let (old, mut entry) = (self.ledger.get(&uid), Entry::new(resource, claims, id));
+        let is_unrevoked = revocation::requested(resource) == 0;
+        entry.revoke = old.and_then(|it| it.revoke).or(is_unrevoked.then_some(0));
+        entry.has_certificate =
+            Some(revocation::is_tls(resource) || revocation::has_certificate(resource, old));
+        self.ledger.put(&uid, entry);
+    }
+
+    /// Records a resource that continues the one with the UID `old`, with the same credentials.
+    pub(super) fn record_successor(&mut self, old: &str, resource: &KafkaUser) {
+        let uid = resource.uid().unwrap_or_default();
+        if let Some(entry) = self.ledger.get(old).filter(|_| self.ledger.get(&uid).is_none()) {
+            self.ledger.put(&uid, entry.clone());
+        }
+        self.record(resource);
+    }
+
+    /// Reads both ledgers, once.
+    pub(super) async fn load_records(&mut self) -> kube::Result<()> {
+        self.revocations.load().await?;
+        self.ledger.load().await
+    }
+
+    /// Writes both ledgers. A revocation has to be durable before its cause is forgotten.
+    pub(super) async fn save_records(&mut self) -> kube::Result<()> {
+        self.revocations.save().await?;
+        self.ledger.save().await
     }
 
     /// Updates the entries of resources that have access, and adds those of earlier releases.
@@ -125,7 +152,7 @@ impl UserReconciler {
         for uid in missing {
             let Some(entry) = self.ledger.get(&uid).filter(|it| it.is_deleted) else { continue };
             if self.is_of_another_cluster(entry) || entry.users.is_empty() {
-                self.ledger.remove(&uid);
+                self.forget(&uid);
             } else {
                 gone.extend(entry.claimant(&uid, &self.key));
                 self.gone.insert(uid);
@@ -139,7 +166,8 @@ impl UserReconciler {
     pub(super) fn knows_all_deletions(&self, batch: &[Arc<KafkaUser>]) -> bool {
         let is_checked =
             |uid: &String| self.gone.contains(uid) || self.unconfirmed.contains_key(uid);
-        self.ledger.is_loaded() && self.missing(batch).iter().all(is_checked)
+        let is_loaded = self.ledger.is_loaded() && self.revocations.is_loaded();
+        is_loaded && self.missing(batch).iter().all(is_checked)
     }
 
     /// Returns the UIDs of ledger entries that are missing from the watch cache.
@@ -169,8 +197,8 @@ impl UserReconciler {
             let is_same = |it: &KafkaUser| it.uid().as_ref() == Some(&uid) && it.key() == self.key;
             match found {
                 Ok(Some(found)) if self.is_restored(&uid, &found) => {
+                    self.record_successor(&uid, &found);
                     self.ledger.remove(&uid);
-                    self.record(&found);
                 }
                 Ok(found) if !found.as_ref().is_some_and(is_same) => self.ledger.mark_deleted(&uid),
                 Err(error) if is_retriable(&error) => {}
@@ -204,13 +232,15 @@ impl UserReconciler {
 
     /// Removes the entries of deleted resources whose users are revoked. A cluster without access
     /// control keeps ACLs but does not show them, so the entries stay until it has `acls` again.
+    /// They also stay while a revocation exists only in memory.
     pub(super) fn record_revoked(&mut self, reports: &[UserReport], acls: bool) {
+        let is_durable = self.revocations.rejection().is_none() || self.are_revocations_stored();
         let uid = |report: &UserReport| report.user.resource.uid();
         let deleted = || reports.iter().filter(|report| is_deleted(&report.user.resource));
         let pending: BTreeSet<String> =
             deleted().filter(|it| !it.release).filter_map(uid).collect();
         for uid in deleted().filter_map(uid).filter(|uid| !pending.contains(uid)) {
-            if acls {
+            if acls && is_durable {
                 self.ledger.remove(&uid);
             } else {
                 self.ledger.mark_deleted(&uid);
@@ -243,7 +273,7 @@ impl UserReconciler {
         decisions: &TenancyDecisions,
         stopped: Option<Health>,
     ) -> Result<(), ReconcileError> {
-        self.ledger.save().await?;
+        self.save_records().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
         let waiting =

@@ -48,6 +48,8 @@ impl UserReport {
         {
             status.conditions = status::status(user, &obstacle, open, expires, now).conditions;
         }
+        let progress = observed.revoked.get(&user.name).and_then(|it| it.progress.clone());
+        status.revocation = progress.or(status.revocation);
         let release = *step == UserStep::Release;
         let released = release.then(|| Entity::User(user.name.clone())).into_iter().collect();
         let mut report = Self { release, released, ..Self::new(user, status) };
@@ -82,9 +84,8 @@ impl UserReport {
         Some(Self::new(user, status::with_health(user, &health, now)))
     }
 
-    /// Whether Kafka rejected a step with a transient error.
-    pub(super) fn is_retrying(&self) -> bool {
-        self.status.conditions.iter().any(|condition| condition.reason == Reason::TryingAgain)
+    pub(super) fn has_reason(&self, reason: Reason) -> bool {
+        self.status.conditions.iter().any(|condition| condition.reason == reason)
     }
 
     /// Merges reports by resource. The least healthy user determines the status.

@@ -50,7 +50,7 @@ impl UserReconciler {
             self.revoked_in = cluster.uid();
         }
         Box::pin(self.reconcile_users(resources, full)).await?;
-        if is_held && full && self.broker_tenants.is_settled() {
+        if is_held && full && self.broker_tenants.is_settled() && !self.defers_revocation {
             let released = self.admin.set_defaults(&release(cluster)).await?;
             released.map_err(|rejection| Error::Rejected(rejection.code))?;
         }

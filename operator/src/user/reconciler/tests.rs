@@ -1,4 +1,5 @@
 mod broker_tenants;
+mod leak;
 mod pacing;
 mod property;
 mod restore;

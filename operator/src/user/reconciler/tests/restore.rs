@@ -16,12 +16,12 @@ fn reads(topics: &[&str]) -> Value {
     json!({"acls": [{"topics": topics, "operations": ["Read"]}]})
 }
 
-fn set_phase(world: &mut World, phase: RestorePhase) {
+pub(super) fn set_phase(world: &mut World, phase: RestorePhase) {
     let status = world.cluster.as_mut().unwrap().status.as_mut().unwrap();
     status.restore = Some(RestoreStatus { phase, ..RestoreStatus::default() });
 }
 
-fn is_open(world: &World) -> bool {
+pub(super) fn is_open(world: &World) -> bool {
     world.kafka.state().groups.get(CLUSTER_WIDE).is_some_and(|it| it.contains_key(HOLD_LISTENERS))
 }
 
@@ -45,6 +45,7 @@ fn assert_only_current_access(world: &World) {
     assert_eq!((app.acls.len(), app.passwords.len()), (1, 1), "{app:?}");
     assert_eq!(world.kafka.account("gone"), Account::default());
     assert_eq!(world.kafka.account("shop.app"), Account::default());
+    assert!(world.kafka.state().revocations.is_empty());
 }
 
 #[tokio::test]

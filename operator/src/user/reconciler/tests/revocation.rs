@@ -22,7 +22,7 @@ pub(super) fn stalled(world: &World, id: Id) -> Option<String> {
     reason(world, id, "Stalled")
 }
 
-fn reason(world: &World, id: Id, type_: &str) -> Option<String> {
+pub(super) fn reason(world: &World, id: Id, type_: &str) -> Option<String> {
     let user = world.api.get(USERS, id)?;
     let mut conditions = user["status"]["conditions"].as_array()?.iter();
     Some(conditions.find(|it| it["type"] == type_)?["reason"].as_str()?.to_owned())
@@ -88,7 +88,7 @@ async fn revokes_user_deleted_during_operator_downtime() {
     world.settle().await;
     assert_eq!(world.kafka.account("app"), Account::default());
     assert_eq!(world.kafka.account("shop.app"), Account::default());
-    assert!(world.api.list("configmaps").is_empty());
+    assert!(world.ledger("users").is_empty());
 }
 
 #[tokio::test]
@@ -255,7 +255,7 @@ async fn revokes_deleted_users_when_cluster_returns() {
         for user in ["app", "shop.app"] {
             assert_eq!(world.kafka.account(user) == Account::default(), is_revoked, "{id} {user}");
         }
-        assert!(world.api.list("configmaps").is_empty());
+        assert!(world.ledger("users").is_empty());
     }
 }
 
@@ -477,4 +477,31 @@ async fn accepts_clients_after_resync_without_users() {
     assert!(!world.accepts_clients());
     world.reconcile(None).await.unwrap();
     assert!(world.accepts_clients());
+}
+
+#[tokio::test]
+async fn template_exports_only_passwords_whose_secret_allows_it() {
+    for (template, is_labeled, expected) in [
+        (json!({"annotations": {"copy-to": "web"}}), false, Some("PasswordSourceUnlabeled")),
+        (json!({"labels": {"copy-to": "web"}}), false, Some("PasswordSourceUnlabeled")),
+        (json!({"annotations": {"copy-to": "web"}}), true, None),
+        (json!({"pkcs12": false}), false, None),
+    ] {
+        let mut world = World::new().await;
+        let mut spec = with_password_from(&world, "shop");
+        // An existing reference is no exception.
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        let mut source = world.api.get("secrets", ("shop", "chosen")).unwrap();
+        source["metadata"]["labels"] =
+            json!({"kafka.barnabas.dev/password-source": is_labeled.to_string()});
+        world.api.put("secrets", ("shop", "chosen"), source);
+        spec["secretTemplate"] = template;
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        assert_eq!(stalled(&world, TENANT).as_deref(), expected);
+        let secret = world.api.get("secrets", TENANT).unwrap().to_string();
+        assert_eq!(secret.contains("copy-to"), is_labeled);
+        assert_eq!(world.kafka.account("shop.app").passwords.len(), 1);
+    }
 }

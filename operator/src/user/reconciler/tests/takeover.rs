@@ -198,3 +198,39 @@ async fn oauth_access_follows_mapping() {
         assert_eq!(world.kafka.account(name), manual);
     }
 }
+
+#[tokio::test]
+async fn cluster_namespace_cannot_take_tenant_user_in_any_order() {
+    let own = ("kafka", "shop.app");
+    for (order, settles) in [([TENANT, own], true), ([TENANT, own], false), ([own, TENANT], false)]
+    {
+        let mut world = World::new().await;
+        for id in order {
+            let mut spec = with_password_from(&world, id.0);
+            spec["acls"] = reads(&[if id == own { "salaries" } else { "shop.a" }])["acls"].take();
+            world.apply(id, &spec);
+            if settles {
+                world.settle().await;
+            }
+        }
+        world.reconcile(Some(TENANT)).await.unwrap();
+        world.settle().await;
+        assert_eq!(stalled(&world, own).as_deref(), Some("NameReserved"));
+        world.delete(own);
+        world.settle().await;
+        assert_eq!(stalled(&world, TENANT), None);
+        assert_eq!(topics(&world, "shop.app"), ["shop.a"]);
+        assert!(world.kafka.state().revocations.is_empty());
+    }
+}
+
+#[tokio::test]
+async fn tenant_cannot_displace_user_of_cluster_namespace() {
+    let (mut world, own) = (World::new().await, ("kafka", "shop.app"));
+    for (id, topic) in [(own, "salaries"), (TENANT, "shop.a")] {
+        world.apply(id, &reads(&[topic]));
+        world.settle().await;
+    }
+    assert_eq!(stalled(&world, TENANT).as_deref(), Some("UserTaken"));
+    assert_eq!(topics(&world, "shop.app"), ["salaries"]);
+}

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::super::UserReconciler;
 use crate::failure::ReconcileError;
-use crate::fake::broker::listen;
+use crate::fake::broker::FakeBroker;
 use crate::fake::context::{cluster_key, connections, listed_tenants, relist, worker_context};
 use crate::fake::{FakeApi, FakeKafka};
 use crate::managed::WorkerContext;
@@ -42,7 +42,7 @@ impl World {
     /// A cluster that serves, with the tenants `shop` and `web`.
     pub(super) async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
-        let connections = connections(listen(kafka.clone()).await);
+        let connections = connections(String::new());
         let (tenants, tenant_writer) = listed_tenants(&api).await;
         let (clusters, cluster_writer) = reflector::store();
         let clusters = Clusters::new(clusters, Arc::clone(&connections));
@@ -50,13 +50,15 @@ impl World {
         let (members, user_writer) = reflector::store();
         let context =
             WorkerContext { tenants, ..worker_context(&api, members, clusters, connections) };
+        let worker =
+            UserReconciler::new(cluster_key(), Arc::new(context)).with_admin(kafka.admin());
         let mut world = Self {
             api,
             kafka,
             cluster: None,
             tenants: BTreeMap::from([("shop", json!({})), ("web", json!({}))]),
             unwatched: None,
-            worker: UserReconciler::new(cluster_key(), Arc::new(context)),
+            worker,
             writers: (cluster_writer, tenant_writer, user_writer),
             created: 0,
         };
@@ -134,8 +136,15 @@ impl World {
 
     /// Replaces the reconciler, discarding its in-memory state.
     pub(super) fn restart(&mut self) {
-        self.worker =
-            UserReconciler::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
+        let worker = UserReconciler::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
+        self.worker = worker.with_admin(self.kafka.admin());
+    }
+
+    /// The names of the ConfigMaps of one ledger.
+    pub(super) fn ledger(&self, kind: &str) -> Vec<String> {
+        let all = self.api.list("configmaps").into_iter();
+        let names = all.map(|it| it["metadata"]["name"].as_str().unwrap().to_owned());
+        names.filter(|name| name.starts_with(&format!("events.{kind}."))).collect()
     }
 
     /// Lets the watches catch up, and reconciles one resource or all.
