@@ -89,7 +89,7 @@ impl Issuer {
             .as_secs();
         let header = format!(r#"{{"alg": "EdDSA", "kid": "{}"}}"#, id(&self.key));
         let claims = format!(
-            r#"{{"sub": "node", "aud": ["kafka"], "iat": {now}, "exp": {}}}"#,
+            r#"{{"iss": "i", "sub": "node", "aud": ["kafka"], "iat": {now}, "exp": {}}}"#,
             now + lifetime_s
         );
         let signed =
@@ -108,6 +108,7 @@ impl Issuer {
              sasl.mechanism.controller.protocol=OAUTHBEARER\n\
              sasl.oauthbearer.jwks.endpoint.url={url}\n\
              org.apache.kafka.sasl.oauthbearer.allowed.urls={url},{token}\n\
+             sasl.oauthbearer.expected.issuer=i\n\
              sasl.oauthbearer.expected.audience=kafka\n\
              sasl.oauthbearer.clock.skew.seconds=0\n\
              sasl.oauthbearer.token.endpoint.url={token}\n"

@@ -93,7 +93,6 @@ pub(super) mod reason {
     pub(in super::super) const FEATURES: &str =
         "the feature levels group.version, share.version and streams.version enable protocols";
     pub(in super::super) const INTERNAL: &str = "it is for Apache Kafka's own tests";
-    pub(in super::super) const ISSUER: &str = "the issuer is checked whenever one is expected";
     pub(in super::super) const JMX: &str = "metrics are read at /metrics, not sampled";
     pub(in super::super) const JVM: &str = "there is no JVM to load a Java class";
     pub(in super::super) const OAUTH: &str =

@@ -70,6 +70,7 @@ impl OidcSignIn {
                     self.keys.with(|keys| keys.contains(key).then_some(()).ok_or(InvalidToken::Key))
                 };
                 it.key.map(is_trusted).transpose().ok()?;
+                self.users.check_token_user(user).ok()?;
                 Some(self.with_groups(user, &it.groups))
             }
             _ => None,
@@ -145,6 +146,7 @@ impl OidcSignIn {
             }
         }
         let user = format!("{}{}", self.prefix, claims.user(&self.rules).map_err(Failure::Token)?);
+        self.users.check_token_user(&user).map_err(Failure::Token)?;
         // A lost group can lift a denial or a tenant's limits.
         let groups = match claims.groups(&self.rules).map_err(Failure::Token)? {
             None if had_groups || id_token.is_none() => {

@@ -457,6 +457,7 @@ mod tests {
             "{SCRAM}\
              listener.name.sasl_plaintext.sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\n\
              sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
+             sasl.oauthbearer.expected.issuer=https://issuer\n\
              sasl.oauthbearer.expected.audience=kafka, other\n\
              listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class=\
              org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler\n\
@@ -470,7 +471,7 @@ mod tests {
         let expected = TokenRules {
             audiences: vec!["kafka".to_owned(), "other".to_owned()],
             allows_unverified_audience: false,
-            issuer: None,
+            issuer: Some("https://issuer".to_owned()),
             clock_skew_s: 30,
             user_claim: "azp".to_owned(),
             scope_claim: "scope".to_owned(),
@@ -490,6 +491,7 @@ mod tests {
              sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
              sasl.mechanism.controller.protocol=OAUTHBEARER\n\
              sasl.oauthbearer.jwks.endpoint.url=file:///etc/keys.json\n\
+             sasl.oauthbearer.expected.issuer=https://issuer\n\
              sasl.oauthbearer.token.endpoint.url=file:///etc/token\n\
              sasl.oauthbearer.jwt.retriever.class={classes}.FileJwtRetriever\n\
              sasl.oauthbearer.jwt.validator.class={classes}.BrokerJwtValidator\n\

@@ -19,6 +19,7 @@ const LENGTH_MAX: usize = 64 << 10;
 /// Maximum number of groups in a token. Each costs a lookup per authorization.
 const GROUPS_MAX: usize = 256;
 const GROUP_BYTES_MAX: usize = 255;
+const EMAIL: &str = "email";
 
 /// A broker's JWT validation settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -108,6 +109,13 @@ pub enum InvalidToken {
     /// The principal would be an address that anyone could have entered.
     #[error("its email is not verified: verify it, or use another claim as the principal")]
     UnverifiedEmail,
+    /// The principal is also a user with a password, or the anonymous user.
+    #[error(
+        "it names a SCRAM, PLAIN or anonymous user: set \
+         barnabas.sasl.oauthbearer.principal.prefix, or \
+         barnabas.sasl.oauthbearer.allow.shared.names=true if the issuer may act as any user"
+    )]
+    SharedName,
     /// The issuer left out the groups, because there are too many.
     #[error("it omits the user's groups because there are too many: filter them at the issuer")]
     GroupsOmitted,
@@ -140,6 +148,10 @@ impl TokenRules {
             return Err(missing(&self.scope_claim));
         }
         let user = self.user(claims)?;
+        // Many providers omit the claim from access tokens.
+        if self.user_claim == EMAIL && is_email_verified(claims) == Some(false) {
+            return Err(InvalidToken::UnverifiedEmail);
+        }
         let life_ms = expires_s.saturating_sub(now_s).max(1).saturating_mul(1000);
         Ok(BearerToken {
             user: user.to_owned(),
@@ -255,6 +267,11 @@ fn is_access_token(header: &JsonObject, claims: &JsonObject) -> bool {
     }
     let media_type = header.text("typ").unwrap_or_default();
     ["at+jwt", "application/at+jwt"].iter().any(|known| media_type.eq_ignore_ascii_case(known))
+}
+
+/// `None` without the claim. Amazon Cognito sends a string.
+fn is_email_verified(claims: &JsonObject) -> Option<bool> {
+    claims.get("email_verified").map(|it| *it == true || *it == "true")
 }
 
 /// Whether a scope claim is valid: a string or an array of distinct strings. Other types are

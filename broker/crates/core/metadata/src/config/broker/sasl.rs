@@ -17,6 +17,14 @@ const TOKEN_RETRIEVERS: &[&str] = &[
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
+        "barnabas.sasl.oauthbearer.allow.shared.names",
+        ConfigType::Boolean,
+        "false",
+        "Whether a token without a principal prefix may name a SCRAM or PLAIN user, or \
+         `ANONYMOUS`. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    def(
         "barnabas.sasl.oauthbearer.check.access.token.type",
         ConfigType::Boolean,
         "false",
@@ -281,10 +289,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "sasl.oauthbearer.allow.unverified.issuer",
         ConfigType::Boolean,
         "false",
-        "Whether the expected issuer may be unset.",
+        "Whether tokens of any issuer are accepted if no expected issuer is set.",
     )
-    .low()
-    .inert(reason::ISSUER),
+    .low(),
     def("sasl.oauthbearer.expected.audience", ConfigType::List, "", "Accepted token audiences.")
         .high(),
     null("sasl.oauthbearer.expected.issuer", ConfigType::String, "Required token issuer.").high(),

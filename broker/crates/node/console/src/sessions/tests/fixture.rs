@@ -72,6 +72,8 @@ pub(super) struct State {
     pub token_fields: Value,
     /// Whether new brokers trust another key than the provider's.
     pub has_other_key: bool,
+    /// Whether the token's user also has a password.
+    pub is_name_shared: bool,
 }
 
 fn id_token(state: &State) -> Option<String> {
@@ -389,6 +391,10 @@ impl UserStore for World {
         let (user, _) = token.split_once('.').ok_or(InvalidToken::Malformed)?;
         let principal = Principal::user(user).with_groups(self.state().groups.clone());
         (self.state().token == token).then_some(principal).ok_or(InvalidToken::Expired)
+    }
+
+    fn check_token_user(&self, _: &str) -> Result<(), InvalidToken> {
+        if self.state().is_name_shared { Err(InvalidToken::SharedName) } else { Ok(()) }
     }
 
     fn failure_delay(&self) -> Duration {

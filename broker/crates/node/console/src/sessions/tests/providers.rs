@@ -93,6 +93,18 @@ async fn keeps_rotated_token_but_grants_nothing_while_user_info_is_down() {
 }
 
 #[tokio::test]
+async fn id_token_names_no_user_with_a_password() {
+    let (world, mut browser) = with_id_token(ana(&json!([])));
+    browser.single_sign_on("").await;
+    assert_eq!(browser.user().await.unwrap(), "corp:ana@x");
+    world.state().is_name_shared = true;
+    assert!(browser.user().await.is_err());
+    browser.cookies.clear();
+    browser.single_sign_on("").await;
+    assert!(browser.session("message").await.contains("allow.shared.names"));
+}
+
+#[tokio::test]
 async fn rejects_unverified_email_foreign_nonce_and_changed_settings() {
     for (claim, value, message) in
         [("email_verified", json!(false), "not verified"), ("nonce", json!("n"), "nonce")]

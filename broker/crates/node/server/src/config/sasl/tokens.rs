@@ -20,7 +20,12 @@ const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const GROUPS_CLAIM: &str = "barnabas.sasl.oauthbearer.groups.claim.name";
 const PRINCIPAL_PREFIX: &str = "barnabas.sasl.oauthbearer.principal.prefix";
+const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
+const ANY_ISSUER: &str = "sasl.oauthbearer.allow.unverified.issuer";
 const TRUST_STORE: &str = "ssl.truststore.";
+/// These keys sign only the tokens of the local Kubernetes cluster, which can have several issuer
+/// names.
+const KUBERNETES_KEYS: &str = "https://kubernetes.default.svc/openid/v1/jwks";
 
 /// OAUTHBEARER token validation settings.
 #[derive(Clone, Debug)]
@@ -31,6 +36,8 @@ pub struct TokenValidation {
     pub keys: Arc<KnownKeys>,
     /// Prepended to the user and group names from a token. May be empty.
     pub principal_prefix: String,
+    /// Whether a token may name a user who also signs in another way.
+    pub allows_shared_names: bool,
 }
 
 /// The source of this node's token.
@@ -59,7 +66,7 @@ pub(super) fn validation(
         audiences,
         allows_unverified_audience: configs
             .boolean("sasl.oauthbearer.allow.unverified.audience")?,
-        issuer: configs.text("sasl.oauthbearer.expected.issuer")?.map(str::to_owned),
+        issuer: configs.text(ISSUER)?.map(str::to_owned),
         clock_skew_s: configs.integer("sasl.oauthbearer.clock.skew.seconds")?,
         user_claim: claim("sasl.oauthbearer.sub.claim.name", "sub")?,
         scope_claim: claim("sasl.oauthbearer.scope.claim.name", "scope")?,
@@ -76,7 +83,18 @@ pub(super) fn validation(
         );
         return Err(SettingsError::invalid(GROUPS_CLAIM, reason));
     }
-    Ok(TokenValidation { rules, keys: Arc::new(KnownKeys::new(configs.keys()?)), principal_prefix })
+    let keys = Arc::new(KnownKeys::new(configs.keys()?));
+    let allows_any_issuer =
+        configs.boolean(ANY_ISSUER)? || configs.text(KEYS_URL)? == Some(KUBERNETES_KEYS);
+    if rules.issuer.is_none() && !allows_any_issuer {
+        let reason = format!(
+            "{listener} would accept the tokens of every issuer that shares the signing keys: set \
+             this to the iss claim of your tokens, or set {ANY_ISSUER}=true"
+        );
+        return Err(SettingsError::invalid(ISSUER, reason));
+    }
+    let allows_shared_names = configs.boolean("barnabas.sasl.oauthbearer.allow.shared.names")?;
+    Ok(TokenValidation { rules, keys, principal_prefix, allows_shared_names })
 }
 
 /// The source of the token that this node presents to the listener `to` on other nodes.
@@ -298,7 +316,7 @@ mod tests {
     fn groups_require_provider_prefix() {
         let rules = |prefix: &str| {
             let text = format!(
-                "{KEYS_URL}=file:///keys\n{PRINCIPAL_PREFIX}={prefix}\n\
+                "{KEYS_URL}=file:///keys\n{ISSUER}=i\n{PRINCIPAL_PREFIX}={prefix}\n\
                  listener.name.a.{GROUPS_CLAIM}=teams\n\
                  listener.name.a.barnabas.sasl.oauthbearer.check.access.token.type=true\n"
             );
@@ -310,6 +328,26 @@ mod tests {
         assert_eq!(rules("oauth:corp:"), Some((Some("teams".to_owned()), true)));
         for prefix in ["", "sso:", "oauth:", "oauth::", "oauth:corp", "oauth:corp:a:"] {
             assert_eq!(rules(prefix), None, "{prefix}");
+        }
+    }
+
+    #[test]
+    fn requires_issuer_or_opt_out() {
+        let kubernetes = format!("{KEYS_URL}={KUBERNETES_KEYS}\n{ALLOWED_URLS}={KUBERNETES_KEYS}");
+        for (extra, is_valid) in [
+            (String::new(), false),
+            (format!("{ISSUER}="), false),
+            (format!("listener.name.b.{ISSUER}=i"), false),
+            (format!("{ANY_ISSUER}=true\nlistener.name.a.{ANY_ISSUER}=false"), false),
+            (format!("listener.name.a.oauthbearer.{ISSUER}=i"), true),
+            (format!("{ANY_ISSUER}=true"), true),
+            (kubernetes, true),
+        ] {
+            let text = format!("{KEYS_URL}=file:///keys\n{extra}\n");
+            let settings = Settings::parse(&text, Path::new("f")).unwrap();
+            let error = validation(&settings, "A").err().map(|it| it.to_string());
+            assert_eq!(error.is_none(), is_valid, "{extra}: {error:?}");
+            assert!(error.is_none_or(|it| it.contains(ISSUER) && it.contains(ANY_ISSUER)));
         }
     }
 

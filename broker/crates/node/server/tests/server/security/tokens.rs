@@ -22,6 +22,7 @@ async fn oauth_fixture(key: &KeyPair, extra: &str) -> SaslFixture {
     let settings = format!(
         "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n\
          sasl.oauthbearer.jwks.endpoint.url=file://{}\n\
+         sasl.oauthbearer.allow.unverified.issuer=true\n\
          sasl.oauthbearer.expected.audience=kafka\n{extra}",
         file.display()
     );
@@ -86,6 +87,48 @@ async fn prefixes_principal_across_reauthentication() {
         let principal = fixture.recorder.0.lock().expect("lock should not be poisoned").pop();
         assert_eq!(principal.as_deref(), Some("User:sso:ANONYMOUS"));
         fixture.clock.0.fetch_add(61_000, Ordering::Relaxed);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn token_names_no_other_user_by_accident() {
+    let key = KeyPair::generate_for(&PKCS_ED25519).expect("key generation should succeed");
+    let of = |sub| token(&key, &format!(r#"{{"sub":"{sub}","aud":"kafka","iat":0,"exp":60}}"#));
+    let dir = TempDir::new().expect("directory should be created");
+    let own = dir.path().join("token");
+    std::fs::write(&own, of("node")).expect("file should be writable");
+    let nodes_use_tokens = format!(
+        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
+         sasl.oauthbearer.token.endpoint.url=file://{}\n",
+        own.display()
+    );
+    // `alice` has only SCRAM credentials, and `node` a PLAIN password on another listener.
+    let elsewhere = "listeners=CLIENTS://:9092,OTHER://:9094,CONTROLLER://localhost:9093\n\
+        listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,OTHER:SASL_PLAINTEXT,\
+        CONTROLLER:PLAINTEXT\ninter.broker.listener.name=OTHER\n\
+        listener.name.clients.sasl.enabled.mechanisms=OAUTHBEARER\n\
+        listener.name.other.plain.sasl.jaas.config=\
+        org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username=node password=n user_node=n;\n";
+    let all = ["app", "alice", "node", "ANONYMOUS"];
+    let log = Log::start();
+    for (settings, accepted) in [
+        (elsewhere, &["app"][..]),
+        (&nodes_use_tokens, &["app", "node"]),
+        ("barnabas.sasl.oauthbearer.allow.shared.names=true\n", &all),
+        ("barnabas.sasl.oauthbearer.principal.prefix=sso:\n", &all),
+    ] {
+        let fixture = oauth_fixture(&key, settings).await;
+        for user in all {
+            let client = fixture.connect();
+            let is_accepted = present_token(&client, &of(user)).await.0.auth_bytes.0.is_empty();
+            assert_eq!(is_accepted, accepted.contains(&user), "{user} with {settings}");
+            if !is_accepted {
+                send_auth_bytes(&client, "\u{1}".to_owned()).await;
+                let audited = log.lines("barnabas_server::audit").pop().unwrap_or_default();
+                assert!(audited.contains("allow.shared.names=true"), "{audited}");
+            }
+        }
     }
 }
 

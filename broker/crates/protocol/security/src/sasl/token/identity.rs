@@ -2,9 +2,8 @@
 
 use serde_json::Value;
 
-use super::{InvalidToken, JsonObject, Jwks, TokenRules, verify};
+use super::{EMAIL, InvalidToken, JsonObject, Jwks, TokenRules, is_email_verified, verify};
 
-const EMAIL: &str = "email";
 const NAME_CHARS_MAX: usize = 100;
 
 /// What an ID token must say, besides the rules of the listener.
@@ -100,9 +99,8 @@ impl UserClaims {
             return Ok(user);
         }
         let mut about_it = self.sources.iter().filter(|it| rules.user(it) == Ok(user));
-        // Amazon Cognito sends a string.
-        match about_it.find_map(|it| it.get("email_verified")) {
-            Some(verified) if *verified == true || *verified == "true" => Ok(user),
+        match about_it.find_map(is_email_verified) {
+            Some(true) => Ok(user),
             _ => Err(InvalidToken::UnverifiedEmail),
         }
     }

@@ -40,6 +40,21 @@ fn token_authenticates_subject_until_expiry() {
 }
 
 #[test]
+fn unverified_email_is_no_principal() {
+    let issuer = Issuer::new();
+    let by_email = TokenRules { user_claim: EMAIL.to_owned(), ..rules() };
+    let accepted = [json!(true), json!("true"), json!(null)];
+    for verified in accepted.iter().chain(&[json!(false), json!("false"), json!(0)]) {
+        let mut claims = claims();
+        (claims["email"], claims["email_verified"]) = ("a@x".into(), verified.clone());
+        let check = |rules: &TokenRules| rules.check(&issuer.token(&claims), &issuer.keys(), NOW);
+        let expected = (!accepted.contains(verified)).then_some(InvalidToken::UnverifiedEmail);
+        assert_eq!(check(&by_email).err(), expected, "{verified}");
+        assert_eq!(check(&rules()).err(), None, "{verified}");
+    }
+}
+
+#[test]
 fn rejects_forged_or_modified_token() {
     let (issuer, other) = (Issuer::new(), Issuer::new());
     let check = |token: &str| rules().check(token, &issuer.keys(), NOW);
