@@ -26,6 +26,13 @@ pub trait UserStore: Debug + Send + Sync {
     /// See [`InvalidToken`].
     fn token_user(&self, token: &str) -> Result<Principal, InvalidToken>;
 
+    /// Checks the user of a token that [`Self::token_user`] does not see, such as an ID token.
+    ///
+    /// # Errors
+    ///
+    /// [`InvalidToken::SharedName`].
+    fn check_token_user(&self, user: &str) -> Result<(), InvalidToken>;
+
     /// `connection.failed.authentication.delay.ms`.
     fn failure_delay(&self) -> Duration;
 }

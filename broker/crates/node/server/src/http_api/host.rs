@@ -62,6 +62,11 @@ impl UserStore for ListenerHost {
         Ok(Principal::user(&token.user).with_groups(token.groups))
     }
 
+    fn check_token_user(&self, user: &str) -> Result<(), InvalidToken> {
+        let checked = self.with_users(|users| users.check_token_user(user));
+        checked.unwrap_or(Err(InvalidToken::Malformed))
+    }
+
     fn failure_delay(&self) -> Duration {
         self.node.security.sasl.failure_delay
     }

@@ -199,6 +199,10 @@ impl UserStore for FakeBroker {
         token.strip_prefix("valid.").map(Principal::user).ok_or(InvalidToken::Expired)
     }
 
+    fn check_token_user(&self, _: &str) -> Result<(), InvalidToken> {
+        Ok(())
+    }
+
     fn failure_delay(&self) -> Duration {
         FAILURE_DELAY
     }
