@@ -49,7 +49,10 @@ pub enum ProxyError {
     )]
     Unsupported,
     /// The proxy cannot be reached, or the connection broke.
-    #[error("the connection to the proxy in HTTPS_PROXY failed: {0}")]
+    #[error(
+        "the connection to the proxy in HTTPS_PROXY failed: {0}; to connect directly, add the host \
+         to NO_PROXY"
+    )]
     Io(#[from] io::Error),
     /// The proxy rejected the `CONNECT` request, or is not an HTTP proxy.
     #[error("{0}: check HTTPS_PROXY and its credentials, or add the host to NO_PROXY")]

@@ -15,10 +15,9 @@ use tokio::time::timeout;
 
 /// Timeout for an entire request, including DNS resolution and redirects.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// Timeout for connecting through a proxy, including the TLS handshake.
-const PROXY_TIMEOUT: Duration = Duration::from_secs(6);
-/// Timeout for the direct fallback connection. Both attempts fit within [`REQUEST_TIMEOUT`].
-const FALLBACK_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout for connecting through a proxy, including the TLS handshake. Shorter than
+/// [`REQUEST_TIMEOUT`], so that the error names the proxy.
+const PROXY_TIMEOUT: Duration = Duration::from_secs(9);
 /// The config that lists the URLs which a node may request.
 pub const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 /// Maximum number of redirects per request.
@@ -52,8 +51,6 @@ pub(crate) enum IssuerError {
     Io(#[from] io::Error),
     #[error(transparent)]
     Proxy(#[from] ProxyError),
-    #[error("{proxied}; a direct connection failed too: {direct}")]
-    Unreachable { proxied: Box<Self>, direct: io::Error },
     #[error("{0}: check the address, the client id, the client secret and the scope")]
     Rejected(GetError),
     #[error(transparent)]
@@ -190,31 +187,14 @@ impl IssuerClient {
         if redirects > REDIRECTS_MAX { Err(BadRedirect::TooMany) } else { Ok(()) }
     }
 
-    /// Connects through the proxy, or else directly: `HTTPS_PROXY` is often set for a whole host or
-    /// cluster, without the internal issuer in `NO_PROXY`. TLS verifies the issuer either way.
+    /// Never bypasses a proxy that fails, since the proxy may enforce an egress policy.
     async fn connect(&self, url: &Url) -> Result<Box<dyn PeerStream>, IssuerError> {
-        let proxied = match self.proxies.for_url(url) {
-            Ok(None) => return Ok(self.connect_directly(url).await?),
-            Ok(Some(proxy)) => match timeout(PROXY_TIMEOUT, self.connect_through(proxy, url)).await
-            {
-                Ok(Ok(stream)) => return Ok(stream),
-                Ok(Err(error)) => error,
-                Err(elapsed) => IssuerError::Proxy(ProxyError::Io(elapsed.into())),
-            },
-            Err(error) => IssuerError::Proxy(error),
+        let Some(proxy) = self.proxies.for_url(url)? else {
+            let stream = self.dialer.dial(&url.host, url.port).await?;
+            return Ok(self.encrypt(stream, url).await?);
         };
-        let direct = timeout(FALLBACK_TIMEOUT, self.connect_directly(url)).await;
-        match direct.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-            Ok(stream) => {
-                tracing::warn!(
-                    %url,
-                    error = %proxied,
-                    "the proxy failed, connected to the issuer directly: add its host to NO_PROXY"
-                );
-                Ok(stream)
-            }
-            Err(direct) => Err(IssuerError::Unreachable { proxied: Box::new(proxied), direct }),
-        }
+        let connected = timeout(PROXY_TIMEOUT, self.connect_through(proxy, url)).await;
+        connected.map_err(|elapsed| ProxyError::Io(elapsed.into()))?
     }
 
     async fn connect_through(
@@ -225,11 +205,6 @@ impl IssuerClient {
         let dialed = self.dialer.dial(&proxy.url.host, proxy.url.port).await;
         let stream = proxy.tunnel(dialed.map_err(ProxyError::Io)?, url).await?;
         Ok(self.encrypt(stream, url).await?)
-    }
-
-    async fn connect_directly(&self, url: &Url) -> io::Result<Box<dyn PeerStream>> {
-        let stream = self.dialer.dial(&url.host, url.port).await?;
-        self.encrypt(stream, url).await
     }
 
     async fn encrypt(

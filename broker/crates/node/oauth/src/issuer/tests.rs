@@ -154,17 +154,12 @@ async fn uses_proxy_unless_host_is_exempt() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn falls_back_to_direct_connection() {
+async fn never_bypasses_a_failing_proxy() {
     for proxy in ["denying.test:3128", "silent.test:3128", "socks5://proxy.test:1080"] {
-        let followed =
-            timeout(REQUEST_TIMEOUT, follow(DOCUMENT, "https://b.test/final", proxy)).await;
+        let followed = timeout(REQUEST_TIMEOUT, follow(FORM, "/final", proxy)).await;
         let (result, requests) = followed.unwrap();
-        assert_eq!(result.unwrap(), "{}", "{proxy}");
-        assert!(requests.iter().any(|head| head.starts_with("a.test GET /start ")), "{requests:?}");
+        let error = result.unwrap_err();
+        assert!(error.contains("add the host to NO_PROXY"), "{proxy}: {error}");
+        assert!(!requests.iter().any(|head| head.starts_with("a.test ")), "{requests:?}");
     }
-    let error = follow(DOCUMENT, "https://c.test/final", "denying.test:3128").await.0.unwrap_err();
-    assert!(
-        error.contains("unsuccessful: check HTTPS_PROXY") && error.contains("certificate"),
-        "{error}"
-    );
 }
