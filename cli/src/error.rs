@@ -188,9 +188,7 @@ fn hint_for(code: ErrorCode) -> Option<&'static str> {
         | ErrorCode::CLUSTER_AUTHORIZATION_FAILED => {
             "Ask an administrator for access. See `barnabas acl create --help`."
         }
-        ErrorCode::SECURITY_DISABLED => {
-            "The brokers have no authorizer: set authorizer.class.name."
-        }
+        ErrorCode::SECURITY_DISABLED => "Set authorizer.class.name on every controller and broker.",
         ErrorCode::RESOURCE_NOT_FOUND => "Use `barnabas user list` to list users.",
         _ => return None,
     })

@@ -5,12 +5,14 @@ use std::path::Path;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use barnabas_wire::api::describe_acls::DescribeAclsRequest;
+use barnabas_wire::api::{CreateDelegationTokenRequest, ListPartitionReassignmentsRequest};
 use tempfile::TempDir;
 
 use crate::TIMEOUT;
 use crate::nodes::TestCluster;
 use crate::support::client::Client;
 use crate::support::eventually;
+use crate::support::process::CLUSTER;
 use crate::support::tls::write_certificates;
 
 const SETTINGS: &str = "\
@@ -103,4 +105,39 @@ fn forwarded_request_is_authorized_as_original_user() {
         let denied = app.create(&format!("other-{id}"));
         assert_eq!(denied, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "broker {id}");
     }
+}
+
+#[test]
+fn controller_without_authorizer_does_not_bypass_acls() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    write_certificates(dir.path(), "node");
+    let settings = settings_with_users(dir.path()) + "delegation.token.secret.key=k\n";
+    let roles = ["controller", "broker", "broker"];
+    let mut nodes = TestCluster::stopped(CLUSTER, roles, &settings, false, Some("node"));
+    nodes.run_overriding(0, &["authorizer.class.name="]);
+    nodes.run(1);
+    let (mut admin, mut guest) = (nodes.client(1), nodes.client_of("guest", 1));
+    eventually(TIMEOUT, || admin.create_with("orders", 1) == ErrorCode::NONE);
+
+    let denied = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    assert_eq!([guest.delete(&["orders"]), guest.create_with("new", 1)], [denied; 2]);
+    assert_eq!(guest.set_topic_config("orders", "retention.ms", "1"), denied);
+    let listed = guest.call_latest(&ListPartitionReassignmentsRequest::default());
+    assert_eq!(listed.error_code, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    let token = |client: &mut Client, owner: &str| {
+        let request = CreateDelegationTokenRequest {
+            owner_principal_type: Some("User".to_owned()),
+            owner_principal_name: Some(owner.to_owned()),
+            ..CreateDelegationTokenRequest::default()
+        };
+        client.call_latest(&request).error_code
+    };
+    assert_eq!(token(&mut guest, "node"), ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+    assert_eq!([token(&mut guest, "guest"), token(&mut admin, "guest")], [ErrorCode::NONE; 2]);
+
+    let request = CreateAclsRequest { creations: vec![grant("app-")] };
+    let message = admin.call(3, &request).results.remove(0).error_message;
+    assert_eq!(message.as_deref(), Some("No Authorizer is configured on controller 0."));
+    assert!(nodes.stderr(1).contains("set authorizer.class.name there"));
+    assert_eq!(admin.delete(&["orders"]), ErrorCode::NONE);
 }

@@ -54,7 +54,7 @@ pub enum ForwardOutcome {
     /// The response to the embedded request, including its header.
     Responded(SecretBytes),
     /// The controller accepts no envelopes from this node, for example because it is in the same
-    /// process. The request was not applied.
+    /// process, or it could not authorize the client. The request was not applied.
     Declined,
     /// The controller failed to produce a response and may have applied the request. A retry would
     /// fail in the same way.
@@ -79,15 +79,16 @@ pub trait ControllerLink: Debug + Send + Sync {
 
     /// Makes one attempt to forward a client's `api` request to the active controller, which may
     /// have changed by the time a failure is returned. A response is returned once its effect is
-    /// visible on this node.
+    /// visible on this node. With `needs_authorizer`, a controller without one gets no envelope.
     fn deliver(
         &self,
         api: ApiKey,
         envelope: EnvelopeRequest,
+        needs_authorizer: bool,
         deadline: Instant,
     ) -> BoxFuture<'_, ForwardOutcome> {
         // The default suits a controller in this process.
-        drop((api, envelope, deadline));
+        drop((api, envelope, needs_authorizer, deadline));
         Box::pin(async { ForwardOutcome::Declined })
     }
 

@@ -28,7 +28,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 type Handler<R> = for<'a> fn(&'a RequestContext, R) -> BoxFuture<'a, <R as Request>::Response>;
 
 /// Forwards a request to the active controller. Calls `handle` instead if the controller is in this
-/// process or does not accept envelopes.
+/// process, does not accept envelopes, or lacks the authorizer that this broker has.
 pub(super) async fn forward<R: Retryable>(
     ctx: &RequestContext,
     request: R,
@@ -42,13 +42,14 @@ pub(super) async fn forward<R: Retryable>(
     let limit = cluster.controller_dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT);
     let deadline = Instant::now() + request.timeout(limit);
     let before = cluster.image.load_full();
+    let needs_authorizer = ctx.security().authorizer.has_acls() && !request.is_authorized(ctx);
     let mut sent = request.clone();
     // Whether an earlier attempt may have been applied.
     let mut maybe_done = false;
     let response = loop {
         let Ok(wrapped) = WrappedRequest::new(ctx, &sent) else { break handle(ctx, sent).await };
         let version = wrapped.version;
-        match link.deliver(R::KEY, wrapped.envelope, deadline).await {
+        match link.deliver(R::KEY, wrapped.envelope, needs_authorizer, deadline).await {
             ForwardOutcome::Responded(SecretBytes(response)) => {
                 match read::<R>(response, version) {
                     Some(response) => break response,

@@ -170,6 +170,7 @@ impl ClusterController {
         &self,
         api: ApiKey,
         envelope: EnvelopeRequest,
+        needs_authorizer: bool,
         deadline: Instant,
     ) -> ForwardOutcome {
         let mut leadership = self.leadership.clone();
@@ -187,9 +188,17 @@ impl ClusterController {
         }
         let to = PeerAddress { id, host: endpoint.host, port: endpoint.port };
         let limit = deadline.saturating_duration_since(Instant::now());
+        let deliver = async {
+            if needs_authorizer && let Err(outcome) = self.remote.check_authorizer(&to, limit).await
+            {
+                return outcome;
+            }
+            let limit = deadline.saturating_duration_since(Instant::now());
+            self.remote.deliver(&to, envelope, limit).await
+        };
         let delivery = tokio::select! {
             biased;
-            delivery = self.remote.deliver(&to, envelope, limit) => delivery,
+            delivery = deliver => delivery,
             () = leader_changed(self.leadership.clone(), now.leader) => ForwardOutcome::Unknown,
         };
         match &delivery {
@@ -334,9 +343,10 @@ impl ControllerLink for ClusterController {
         &self,
         api: ApiKey,
         envelope: EnvelopeRequest,
+        needs_authorizer: bool,
         deadline: Instant,
     ) -> BoxFuture<'_, ForwardOutcome> {
-        Box::pin(self.deliver_once(api, envelope, deadline))
+        Box::pin(self.deliver_once(api, envelope, needs_authorizer, deadline))
     }
 
     fn describe_quorum(

@@ -53,7 +53,8 @@ pub(super) async fn send(
                 // Only sent by a controller to itself.
                 Request::BrokerUnreachable { .. } => Ok(Response::BrokerUnreachable(false)),
                 Request::Restore(_) => {
-                    let message = "the active controller has changed: retry";
+                    let message = "the active controller has changed, or has no authorizer: retry, \
+                                   and check its authorizer.class.name";
                     Ok(Response::Restore(Err(ApiError::new(ErrorCode::NOT_CONTROLLER, message))))
                 }
             }

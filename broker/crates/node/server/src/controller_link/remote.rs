@@ -1,6 +1,7 @@
 //! A controller in another process.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use barnabas_client::{PeerAddress, PeerError, Peers};
@@ -11,10 +12,15 @@ use barnabas_runtime::network::Dialer;
 use barnabas_wire::api::describe_quorum::{
     DescribeQuorumRequest, RequestPartitionData, RequestTopicData,
 };
-use barnabas_wire::api::{EnvelopeRequest, EnvelopeResponse};
+use barnabas_wire::api::{DescribeAclsRequest, EnvelopeRequest, EnvelopeResponse};
 use barnabas_wire::{ApiKey, ErrorCode};
 
 use super::{ForwardOutcome, forward, quorum_view};
+
+/// `AclOperation.ANY` and `AclPermissionType.ANY`.
+const ANY: i8 = 1;
+/// `ResourceType.CLUSTER`.
+const CLUSTER: i8 = 4;
 
 /// The outcome of one attempt to reach the controller.
 pub(super) enum AttemptOutcome {
@@ -32,6 +38,10 @@ pub(super) struct RemoteController {
     alterations: Peers,
     /// Link steps are DescribeConfigs requests, which start only after all earlier requests.
     links: Peers,
+    /// DescribeAcls waits for earlier requests too.
+    authorizer_checks: Peers,
+    /// The result of the last check, so that only a change is logged.
+    lacks_authorizer: AtomicBool,
     pub(super) others: Peers,
     pub(super) dialer: Arc<dyn Dialer>,
 }
@@ -46,6 +56,8 @@ impl RemoteController {
             heartbeats: peers("heartbeat"),
             alterations: peers("alter-partition"),
             links: peers("link-steps"),
+            authorizer_checks: peers("authorizer-check"),
+            lacks_authorizer: AtomicBool::new(false),
             others: peers("forwarding"),
             dialer: Arc::clone(dialer),
         }
@@ -73,6 +85,44 @@ impl RemoteController {
                     _ => AttemptOutcome::Unknown,
                 }
             }
+        }
+    }
+
+    /// Checks that the controller would apply ACLs to an envelope. The result is not cached,
+    /// because a controller can restart with other configs before this node notices an election.
+    pub(super) async fn check_authorizer(
+        &self,
+        to: &PeerAddress,
+        limit: Duration,
+    ) -> Result<(), ForwardOutcome> {
+        let matches_nothing = DescribeAclsRequest {
+            resource_type_filter: CLUSTER,
+            resource_name_filter: Some("none".to_owned()),
+            operation: ANY,
+            permission_type: ANY,
+            principal_filter: None,
+            host_filter: None,
+            ..DescribeAclsRequest::default()
+        };
+        let code = match self.authorizer_checks.call(to, matches_nothing, limit).await {
+            Ok(response) => response.error_code,
+            Err(PeerError::Unsupported(_)) => return Err(ForwardOutcome::Declined),
+            Err(error) => {
+                tracing::debug!(controller = %to, %error, "no response from the controller");
+                return Err(ForwardOutcome::Unreachable);
+            }
+        };
+        let is_missing = code == ErrorCode::SECURITY_DISABLED;
+        if !self.lacks_authorizer.swap(is_missing, Ordering::Relaxed) && is_missing {
+            tracing::warn!(
+                controller = %to,
+                "the active controller has no authorizer, so this broker authorizes the requests \
+                 that it forwards, and ACLs cannot be changed: set authorizer.class.name there"
+            );
+        }
+        match code {
+            ErrorCode::NONE | ErrorCode::CLUSTER_AUTHORIZATION_FAILED => Ok(()),
+            _ => Err(ForwardOutcome::Declined),
         }
     }
 

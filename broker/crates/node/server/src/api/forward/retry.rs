@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use barnabas_controller::{TypedRequest, resend};
+use barnabas_controller::{TokenPrincipal, TypedRequest, resend};
 use barnabas_metadata::Image;
 use barnabas_wire::Request;
 use barnabas_wire::api::{
@@ -15,6 +15,8 @@ use barnabas_wire::api::{
     UpdateFeaturesRequest,
 };
 
+use crate::access::{Operation, Resource};
+use crate::api::context::RequestContext;
 use crate::controller_link::add_voter_wait;
 
 /// A forwardable request. Requests for the controller core delegate to [`resend`].
@@ -22,6 +24,12 @@ pub(in crate::api) trait Retryable: Request + Clone {
     /// How long to wait for a response, given the node's usual `limit`.
     fn timeout(&self, limit: Duration) -> Duration {
         limit
+    }
+
+    /// Whether this broker has established that the client may send the request, so that even a
+    /// controller without an authorizer can serve it.
+    fn is_authorized(&self, _ctx: &RequestContext) -> bool {
+        false
     }
 
     /// Makes the request safe to retry. `before` is the metadata at the first attempt.
@@ -45,9 +53,24 @@ impl Retryable for DescribeQuorumRequest {}
 impl Retryable for RemoveRaftVoterRequest {}
 
 // Safe to retry: an orphaned token expires, and expiry times can be set twice.
-impl Retryable for CreateDelegationTokenRequest {}
-impl Retryable for ExpireDelegationTokenRequest {}
-impl Retryable for RenewDelegationTokenRequest {}
+// Only an envelope can carry these requests, and only a token for another owner needs an ACL.
+impl Retryable for CreateDelegationTokenRequest {
+    fn is_authorized(&self, ctx: &RequestContext) -> bool {
+        let owner = TokenPrincipal::owner(&ctx.principal, self).to_string();
+        owner == ctx.principal.to_string()
+            || ctx.allows_unaudited(Operation::CreateTokens, Resource::User(&owner))
+    }
+}
+impl Retryable for ExpireDelegationTokenRequest {
+    fn is_authorized(&self, _: &RequestContext) -> bool {
+        true
+    }
+}
+impl Retryable for RenewDelegationTokenRequest {
+    fn is_authorized(&self, _: &RequestContext) -> bool {
+        true
+    }
+}
 
 macro_rules! decided_by_controller {
     ($($request:ident)*) => {$(

@@ -1,5 +1,6 @@
 //! Helpers shared by the ACL handlers.
 
+use barnabas_net::ListenerRole;
 use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
@@ -14,7 +15,12 @@ pub(super) fn authorize(ctx: &RequestContext, operation: Operation) -> Result<()
         return Err(ResourceError::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message));
     }
     if !ctx.security().authorizer.has_acls() {
-        let message = "No Authorizer is configured.";
+        let node = match ctx.connection.role {
+            ListenerRole::Broker => "broker",
+            ListenerRole::Controller => "controller",
+        };
+        let id = ctx.node().cluster.identity.node_id;
+        let message = format!("No Authorizer is configured on {node} {id}.");
         return Err(ResourceError::new(ErrorCode::SECURITY_DISABLED, message));
     }
     Ok(())

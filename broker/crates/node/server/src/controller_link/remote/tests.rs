@@ -12,8 +12,8 @@ use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::describe_configs::{DescribeConfigsResponse, DescribeConfigsResult};
 use barnabas_wire::api::{
-    ApiVersionsResponse, CreateDelegationTokenRequest, EnvelopeRequest, EnvelopeResponse,
-    ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
+    ApiVersionsResponse, CreateDelegationTokenRequest, DescribeAclsResponse, EnvelopeRequest,
+    EnvelopeResponse, ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
 };
 use barnabas_wire::{
     ApiKey, Decoder, ErrorCode, Message, RequestHeader, SecretBytes, encode_response,
@@ -88,6 +88,36 @@ async fn envelope_error_code_determines_retry() {
         let response = EnvelopeResponse { response_data, error_code };
         assert_eq!(deliver(ApiKey::Envelope, Some(response)).await, expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_proven_authorizer_passes_the_check() {
+    let (near, mut controller) = tokio::io::duplex(1 << 16);
+    let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(Some(near))));
+    let remote = RemoteController::new(&dialer, 1, Duration::from_secs(2));
+    let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
+    let cases = [
+        (ErrorCode::NONE, Ok(())),
+        (ErrorCode::SECURITY_DISABLED, Err(ForwardOutcome::Declined)),
+        (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, Ok(())),
+        (ErrorCode::UNKNOWN_SERVER_ERROR, Err(ForwardOutcome::Declined)),
+    ];
+    let serve = async {
+        let api_key = ApiKey::DescribeAcls as i16;
+        let api_keys = vec![ApiVersion { api_key, min_version: 3, max_version: 3 }];
+        respond(&mut controller, &ApiVersionsResponse { api_keys, ..Default::default() }).await;
+        for &(error_code, _) in &cases {
+            let response = DescribeAclsResponse { error_code, ..Default::default() };
+            respond(&mut controller, &response).await;
+        }
+    };
+    let check = async {
+        for (code, expected) in &cases {
+            assert_eq!(remote.check_authorizer(&to, LIMIT).await, *expected, "{code}");
+        }
+    };
+    tokio::join!(check, serve);
+    assert_eq!(remote.check_authorizer(&to, LIMIT).await, Err(ForwardOutcome::Unreachable));
 }
 
 #[tokio::test(start_paused = true)]

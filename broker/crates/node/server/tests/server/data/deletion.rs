@@ -52,7 +52,13 @@ impl ControllerLink for Recreated {
         Box::pin(std::future::ready(Ok(Response::DeleteTopics(response))))
     }
 
-    fn deliver(&self, _: ApiKey, _: EnvelopeRequest, _: Instant) -> BoxFuture<'_, ForwardOutcome> {
+    fn deliver(
+        &self,
+        _: ApiKey,
+        _: EnvelopeRequest,
+        _: bool,
+        _: Instant,
+    ) -> BoxFuture<'_, ForwardOutcome> {
         Box::pin(async {
             sleep(self.delay).await;
             if self.is_unreachable { ForwardOutcome::Unreachable } else { ForwardOutcome::Declined }

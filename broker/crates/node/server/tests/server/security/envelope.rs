@@ -87,6 +87,7 @@ impl ControllerLink for MockLink {
         &self,
         _: ApiKey,
         envelope: EnvelopeRequest,
+        _: bool,
         _: Instant,
     ) -> BoxFuture<'_, ForwardOutcome> {
         Box::pin(async move {
