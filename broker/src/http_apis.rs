@@ -18,6 +18,7 @@ use barnabas_server::tls::NodeTls;
 
 use crate::console::PreparedConsole;
 use crate::error::StartError;
+use crate::host::local_hostname;
 use crate::sockets::{bind_one, encrypted, reachable};
 
 /// The APIs and their sockets before the broker serves clients.
@@ -54,7 +55,14 @@ impl PreparedApis {
                 source,
             };
             let bound = bind(network, config, api, &node.security.tls).map_err(failed)?;
-            sockets.push((api.clone(), bound.address(), bound.listen().map_err(failed)?));
+            let (address, socket) = (bound.address(), bound.listen().map_err(failed)?);
+            let mut api = api.clone();
+            let advertised = config.advertised.iter();
+            api.allowed_hosts.extend(advertised.map(|it| match it.host.as_str() {
+                "" => local_hostname().to_ascii_lowercase(),
+                host => host.to_ascii_lowercase(),
+            }));
+            sockets.push((api, address, socket));
         }
         let mut apis = BTreeMap::<ApiKind, Arc<dyn Api>>::new();
         if config.http_apis.iter().any(|api| api.kind == ApiKind::SchemaRegistry) {

@@ -74,6 +74,22 @@ async fn dev_serves_both_apis_but_not_to_web_pages() {
     assert_eq!(dev.terminate(), Some(0));
 }
 
+#[tokio::test]
+async fn open_api_accepts_advertised_hosts() {
+    let (dir, to) = (TempDir::new().unwrap(), reserved_address());
+    let settings = [
+        "listeners=PLAINTEXT://127.0.0.1:0,OUT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+        "advertised.listeners=PLAINTEXT://127.0.0.1:0,OUT://Kafka.test:9092",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        &format!("rest.proxy.listener=PLAINTEXT://{to}"),
+    ];
+    let _dev = Process::dev_with(dir.path(), &settings);
+    for (host, expected) in [("kafka.test:8082", 200), ("kafka", 200), ("page.test", 403)] {
+        let header = format!("Host: {host}");
+        assert_eq!(status(&TcpDialer, to, "/topics", &header).await, Some(expected), "{host}");
+    }
+}
+
 #[test]
 fn reports_port_in_use() {
     let (dir, taken) = (TempDir::new().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
@@ -151,12 +167,13 @@ async fn authenticates_scram_users_and_tokens() {
     let settings = format!(
         "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\n\
          sasl.oauthbearer.jwks.endpoint.url=file://{}\n\
+         sasl.oauthbearer.expected.issuer=i\n\
          barnabas.sasl.oauthbearer.principal.prefix=sso:",
         jwks.display()
     );
     let (mut dev, to) = start_secured(dir.path(), "SASL_SSL", &settings);
     let bearer = |expiry: u64| {
-        let claims = format!(r#"{{"sub":"bob","iat":0,"exp":{expiry}}}"#);
+        let claims = format!(r#"{{"iss":"i","sub":"bob","iat":0,"exp":{expiry}}}"#);
         let signed = [r#"{"alg":"EdDSA"}"#, &claims].map(|it| URL_SAFE_NO_PAD.encode(it)).join(".");
         format!("Bearer {signed}.{}", URL_SAFE_NO_PAD.encode(key.sign(signed.as_bytes()).unwrap()))
     };

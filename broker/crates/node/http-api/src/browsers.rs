@@ -24,15 +24,15 @@ pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Rejects host names that a web site could point at this listener. An empty list allows all.
+/// Rejects host names that a web site could point at this listener.
 pub(crate) fn check_host(headers: &HeaderMap, allowed: &[String]) -> Result<(), ApiError> {
-    let Some(host) = headers.get(HOST).filter(|_| !allowed.is_empty()) else { return Ok(()) };
+    let Some(host) = headers.get(HOST) else { return Ok(()) };
     let authority = Authority::try_from(host.as_bytes());
     if authority.is_ok_and(|it| is_allowed(&it.host().to_ascii_lowercase(), allowed)) {
         return Ok(());
     }
-    let message = "The Host header is not allowed. Use localhost, or add the name to the broker \
-                   config http.api.allowed.hosts.";
+    let message = "The Host header is not allowed. Use an advertised host or an IP address, or \
+                   add the name to the broker config http.api.allowed.hosts.";
     Err(ApiError::new(403, message))
 }
 
@@ -48,4 +48,16 @@ fn is_allowed(host: &str, allowed: &[String]) -> bool {
         None => host == pattern,
     };
     is_safe || allowed.iter().any(matches)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_wildcard_allows_every_host() {
+        let headers = HeaderMap::from_iter([(HOST, "page.test".parse().unwrap())]);
+        assert!(check_host(&headers, &[]).is_err());
+        assert!(check_host(&headers, &["*".to_owned()]).is_ok());
+    }
 }

@@ -66,7 +66,7 @@ struct HttpConnection {
 
 impl HttpListener {
     /// Creates a listener that also counts against the broker's `connections`. `allowed_hosts` are
-    /// lowercase names or `*.` patterns for connections without TLS or SASL; empty allows all.
+    /// lowercase names or `*.` patterns for connections without TLS or SASL.
     #[must_use]
     pub fn new(
         service: Arc<ApiService>,

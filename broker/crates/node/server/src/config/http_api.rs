@@ -24,7 +24,7 @@ pub struct HttpApiConfig {
     pub host: String,
     /// Port; 0 for an ephemeral port.
     pub port: u16,
-    /// `http.api.allowed.hosts` in lowercase; empty allows all.
+    /// `http.api.allowed.hosts` and `host`, in lowercase.
     pub allowed_hosts: Vec<String>,
     /// The limits.
     pub limits: HttpLimits,
@@ -77,12 +77,13 @@ fn allowed_hosts(settings: &Settings, bound: &str) -> Result<Vec<String>, Settin
             return Err(SettingsError::invalid(name, reason));
         }
     }
-    let is_loopback = bound.eq_ignore_ascii_case("localhost")
-        || bound.parse().is_ok_and(|it: IpAddr| it.is_loopback());
-    if is_loopback {
-        hosts.push("localhost".to_owned());
-    }
+    hosts.extend(host_name(bound));
     Ok(hosts)
+}
+
+/// `host` in lowercase, unless it is empty or an IP address such as `0.0.0.0`.
+fn host_name(host: &str) -> Option<String> {
+    (!host.is_empty() && host.parse::<IpAddr>().is_err()).then(|| host.to_ascii_lowercase())
 }
 
 fn limits(settings: &Settings) -> Result<HttpLimits, SettingsError> {

@@ -367,8 +367,9 @@ fn validates_http_api_listeners() {
         "schema.registry.listener=plaintext://:8081\nrest.proxy.listener=PLAINTEXT://[::1]:0";
     let apis = config(text).unwrap().http_apis;
     assert_eq!((apis[0].security.port, apis[0].port), (9092, 8081));
-    assert!(apis[0].allowed_hosts.is_empty());
-    assert_eq!(apis[1].allowed_hosts, ["localhost"]);
+    assert!(apis.iter().all(|it| it.allowed_hosts.is_empty()));
+    let named = config("rest.proxy.listener=PLAINTEXT://Rest.test:0\nhttp.api.allowed.hosts=*.A");
+    assert_eq!(named.unwrap().http_apis[0].allowed_hosts, ["*.a", "rest.test"]);
     for (line, expected) in [
         ("rest.proxy.listener=8082", "expected NAME://host:port"),
         ("rest.proxy.listener=https://:8082", "should apply (PLAINTEXT)"),

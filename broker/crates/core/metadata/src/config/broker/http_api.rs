@@ -9,8 +9,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         ConfigType::List,
         "",
         "Domain names that an HTTP API without TLS or SASL accepts in `Host`, such as \
-         `*.example.com`; empty = none on a loopback address, otherwise all. Not a config of \
-         Apache Kafka.",
+         `*.example.com` or `*`, besides advertised hosts, IP addresses and names without a dot. \
+         Not a config of Apache Kafka.",
     )
     .internal(),
     def(
