@@ -42,6 +42,7 @@ pub use voters::InitialVoters;
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
+    permissions::restrict_new_files();
     match execute(cli) {
         Ok(code) => code,
         Err(error) => {

@@ -23,7 +23,7 @@ use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;
 use crate::voters::InitialVoters;
-use crate::{environment, format, injected_files, log, preset};
+use crate::{environment, format, injected_files, log, permissions, preset};
 
 /// `barnabas-broker run`.
 pub(crate) fn command(
@@ -193,6 +193,7 @@ fn execute(
     raise_open_files();
     bootstrap::check_supported(config)?;
     let dirs = format::prepare_with(machine.disk.as_ref(), config, cluster_id, voters, bootstrap)?;
+    permissions::restrict_directories(config);
     let runtime = runtime().map_err(StartError::Runtime)?;
     let result = runtime.block_on(async {
         let mut stop = ShutdownSignals::new().map_err(StartError::Runtime)?;

@@ -1,6 +1,7 @@
 //! A broker on several log directories.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use barnabas_wire::ErrorCode;
@@ -142,4 +143,23 @@ fn reordered_log_dirs_do_not_create_second_metadata_log() {
         crate::expect_failure(&["dev", "--port", "0", "--dir", &data_dir, "--override", &dirs]);
     assert!(message.contains("set metadata.log.dir"), "{message}");
     assert!(!new.join("meta.properties").exists(), "nothing is formatted");
+}
+
+#[test]
+fn other_users_cannot_read_data() {
+    let dir = TempDir::new().unwrap();
+    let [a, b, store] = ["a", "b", "store"].map(|name| dir.path().join(name));
+    for existing in [&b, &store] {
+        fs::create_dir(existing).unwrap();
+        fs::set_permissions(existing, fs::Permissions::from_mode(0o775)).unwrap();
+    }
+    let dirs = format!("log.dirs={},{}", a.display(), b.display());
+    let bucket = format!("barnabas.bucket.url=file://{}", store.display());
+    let broker = Process::dev_with(&a, &[&dirs, &bucket]);
+    create(&mut broker.client(), 2);
+    let mode = |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!([mode(&b), mode(&store)], [0o770; 2]);
+    for created in [a.join("meta.properties"), a.join("__cluster_metadata-0"), a] {
+        assert_eq!(mode(&created) & 0o007, 0, "{}", created.display());
+    }
 }
