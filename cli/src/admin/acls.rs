@@ -15,6 +15,7 @@ use self::pattern::{OPERATIONS, Pattern, name_of};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::output::changes::Changes;
+use crate::output::undo::Undo;
 use crate::output::{Report, Table};
 use crate::text::printable;
 
@@ -146,6 +147,13 @@ pub(crate) async fn delete(
         }
     }
     changes.report()
+}
+
+/// Deletes one ACL, and returns the command that creates it again.
+pub(crate) async fn remove(cluster: &Cluster, acl: &Acl, dry_run: bool) -> Result<Undo> {
+    let outcomes = acl.filter().delete(cluster, dry_run).await?;
+    outcomes.into_iter().try_for_each(|it| it.map(drop))?;
+    Ok(acl.undo_deletion())
 }
 
 fn record_deletion(acl: &Acl, is_exact: bool, changes: &mut Changes) {

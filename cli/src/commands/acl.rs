@@ -74,7 +74,7 @@ pub(crate) struct Delete {
     /// Client IP address or CIDR range of the ACL (default: *, or any with --all).
     #[arg(long, value_name = "ADDRESS")]
     host: Option<String>,
-    /// Delete only ACLs with this permission (default: both).
+    /// Delete the ACLs with this permission (default: allow). Deleting a denial can grant access.
     #[arg(long, value_parser = ["allow", "deny"])]
     permission: Option<String>,
     /// Let omitted arguments match any value. Requires a principal or --on.
@@ -106,18 +106,35 @@ pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Repor
             report.warnings.extend(principal_note(&principal(&rule.principal), *deny));
             Ok(report)
         }
-        AclCommand::Delete(it) => Ok(delete(cluster, &it.filters(), !it.all, it.dry_run).await),
+        AclCommand::Delete(it) => {
+            let mut report = delete(cluster, &it.filters(), !it.all, it.dry_run).await;
+            report.warnings.extend(it.kept_denials(cluster).await);
+            Ok(report)
+        }
     }
 }
 
 impl Delete {
+    /// A note if Deny ACLs match a command that names no permission.
+    async fn kept_denials(&self, cluster: &Cluster) -> Option<String> {
+        for filter in self.filters().into_iter().filter(|_| self.permission.is_none()) {
+            let denials = Filter { is_deny: Some(true), ..filter }.find(cluster).await;
+            if denials.is_ok_and(|it| !it.is_empty()) {
+                return Some(
+                    "matching Deny ACLs remain: delete them with --permission deny".into(),
+                );
+            }
+        }
+        None
+    }
+
     fn filters(&self) -> Vec<Filter> {
         let filter = |operation: Option<i8>| Filter {
             principal: self.principal.as_deref().map(principal),
             on: self.on.as_ref().map(|on| on.literal_if(self.literal)),
             operation,
             host: self.host.clone().or_else(|| (!self.all).then(|| "*".to_owned())),
-            is_deny: self.permission.as_deref().map(|it| it == "deny"),
+            is_deny: Some(self.permission.as_deref() == Some("deny")),
         };
         if self.operation.is_empty() {
             return vec![filter(None)];
@@ -132,13 +149,23 @@ mod tests {
 
     use super::*;
 
+    fn filter(line: &str) -> Option<Filter> {
+        let command = Delete::augment_args(Command::new("delete").no_binary_name(true));
+        let matches = command.try_get_matches_from(line.split(' ')).ok()?;
+        Some(Delete::from_arg_matches(&matches).ok()?.filters().remove(0))
+    }
+
+    #[test]
+    fn deletes_denials_only_on_request() {
+        for line in ["a --all", "--all --on cluster", "a --on cluster --operation read"] {
+            assert_eq!(filter(line).unwrap().is_deny, Some(false), "{line}");
+            assert_eq!(filter(&format!("{line} --permission deny")).unwrap().is_deny, Some(true));
+        }
+    }
+
     #[test]
     fn deletion_by_filter_needs_all_and_scope() {
-        let hosts = |line: &str| {
-            let command = Delete::augment_args(Command::new("delete").no_binary_name(true));
-            let matches = command.try_get_matches_from(line.split(' ')).ok()?;
-            Some(Delete::from_arg_matches(&matches).ok()?.filters().remove(0).host)
-        };
+        let hosts = |line: &str| filter(line).map(|it| it.host);
         for line in ["a", "a --on cluster", "--on cluster --operation read", "--all"] {
             assert_eq!(hosts(line), None, "{line}");
         }

@@ -11,13 +11,13 @@ use std::time::Duration;
 use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::tenant::{Limit, Tenant, TenantOption, TopicPolicy};
 use barnabas_metadata::usage::is_per_broker;
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use futures::FutureExt;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use self::definition::{Alteration, Definition, rules, shown_prefixes, with_definition};
-use crate::admin::acls;
+use crate::admin::acls::{self, Acl};
 use crate::admin::extensions::{explain_kafka_controller, note_extensions_level};
 use crate::admin::usage::{self, MANAGED_PREFIX};
 use crate::cluster::Cluster;
@@ -73,15 +73,10 @@ pub(crate) enum TenantCommand {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Delete tenants. Their topics, users and ACLs remain, without limits.
-    Delete {
-        /// Tenants to delete.
-        #[arg(value_name = "TENANT", required = true)]
-        names: Vec<String>,
-        /// Print the tenants that would be deleted, without deleting them.
-        #[arg(long)]
-        dry_run: bool,
-    },
+    /// Delete tenants. Their topics and users remain, without limits.
+    ///
+    /// While the ACLs of `tenant create --grant` exist, choose --delete-acls or --keep-acls.
+    Delete(Deletion),
     /// Show current usage against limits, and how long ago each limit last rejected a request.
     ///
     /// Per-broker limits show the busiest broker. `policy` stands for all rules and limits on
@@ -93,6 +88,22 @@ pub(crate) enum TenantCommand {
         #[command(flatten)]
         watch: Watch,
     },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Deletion {
+    /// Tenants to delete.
+    #[arg(value_name = "TENANT", required = true)]
+    names: Vec<String>,
+    /// Also delete the ACLs that allow the principals everything under the prefixes.
+    #[arg(long, conflicts_with = "keep_acls")]
+    delete_acls: bool,
+    /// Keep those ACLs, which no limit restricts any more.
+    #[arg(long)]
+    keep_acls: bool,
+    /// Print the tenants that would be deleted, without deleting them.
+    #[arg(long)]
+    dry_run: bool,
 }
 
 pub(crate) async fn run(
@@ -110,9 +121,7 @@ pub(crate) async fn run(
         TenantCommand::Alter { name, alteration, dry_run } => {
             Box::pin(alter(cluster, name, alteration, *dry_run)).await
         }
-        TenantCommand::Delete { names, dry_run } => {
-            Box::pin(delete(cluster, names, *dry_run)).await
-        }
+        TenantCommand::Delete(deletion) => Box::pin(delete(cluster, deletion)).await,
         TenantCommand::Usage { name, watch } => {
             if let Some(name) = name {
                 find(&cluster.tenants().await?, name)?;
@@ -201,7 +210,7 @@ async fn create(cluster: &Cluster, tenant: &Tenant, grants: bool, dry_run: bool)
         changes.record(name, Err(error));
     }
     // The undo revokes the ACLs before it lifts the limits.
-    changes.undo(Undo::new("tenant delete").argument(name));
+    changes.undo(Undo::new("tenant delete").flag("keep-acls").argument(name));
     if raises_level {
         changes.undo(Undo::new("feature downgrade").argument(format!("{EXTENSIONS_FEATURE}=0")));
     }
@@ -252,30 +261,60 @@ async fn alter(
     Ok(changes.report())
 }
 
-async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Report> {
+async fn delete(cluster: &Cluster, deletion: &Deletion) -> Result<Report> {
+    let Deletion { ref names, delete_acls, keep_acls, dry_run } = *deletion;
     let all = cluster.tenants().await?;
-    let tenants = names.iter().map(|name| find(&all, name)).collect::<Result<Vec<_>>>()?;
+    let mut tenants = Vec::new();
+    for tenant in names.iter().map(|name| find(&all, name)).collect::<Result<Vec<_>>>()? {
+        let granted = if keep_acls { Vec::new() } else { grant::existing(cluster, tenant).await? };
+        if let Some(acl) = granted.first().filter(|_| !delete_acls) {
+            return Err(Error::Failed(format!(
+                "without {}, ACLs such as {acl} would have no limits: add --delete-acls or \
+                 --keep-acls",
+                tenant.name
+            )));
+        }
+        tenants.push((tenant, granted));
+    }
     let mut changes = Changes::new("deleted", dry_run);
-    for tenant in tenants {
-        let name = &*tenant.name;
-        if !dry_run {
-            if let Err(error) = cluster.delete_tenant(name).await {
-                changes.record(name, Err(error.into()));
-                continue;
-            }
-            await_visible(cluster, name, None).await;
-        }
-        changes.note(format!(
-            "the topics, users and ACLs of {name} remain, without limits: review `barnabas acl \
-             list` for create, alter, alter-configs and all"
-        ));
-        match managed_note(tenant) {
-            Some(note) => changes.note(note),
-            None => changes.undo(with_definition(Undo::new("tenant create"), tenant)),
-        }
-        changes.record(name, Ok(()));
+    for (tenant, granted) in tenants {
+        let mut undos = Vec::new();
+        let outcome =
+            delete_one(cluster, tenant, &granted, dry_run, &mut changes, &mut undos).await;
+        changes.record(&tenant.name, outcome);
+        // The undo restores the limits before the access.
+        undos.into_iter().for_each(|undo| changes.undo(undo));
     }
     Ok(changes.report())
+}
+
+/// Deletes the ACLs first, so that a failure leaves the limits. Adds their undo to `undos`.
+async fn delete_one(
+    cluster: &Cluster,
+    tenant: &Tenant,
+    granted: &[Acl],
+    dry_run: bool,
+    changes: &mut Changes,
+    undos: &mut Vec<Undo>,
+) -> Result<()> {
+    let name = &*tenant.name;
+    for acl in granted {
+        undos.push(acls::remove(cluster, acl, dry_run).await?);
+        changes.record(&acl.to_string(), Ok(()));
+    }
+    if !dry_run {
+        cluster.delete_tenant(name).await?;
+        await_visible(cluster, name, None).await;
+    }
+    changes.note(format!(
+        "the topics and users of {name} remain, without limits: review `barnabas acl list` for \
+         create, alter, alter-configs and all"
+    ));
+    match managed_note(tenant) {
+        Some(note) => changes.note(note),
+        None => changes.undo(with_definition(Undo::new("tenant create"), tenant)),
+    }
+    Ok(())
 }
 
 /// Gives the broker time to replay a committed change, so that the next command sees it.

@@ -32,7 +32,8 @@ const MESSAGES: &[(&str, i32, &str)] = &[
     ("transaction delete --prefix shop.", 2, "--idle"),
     ("tenant usage shpo", 3, "did you mean shop?"),
     ("tenant alter shop --limit storageBytes=1Gi --dry-run", 0, "storedBytes"),
-    ("tenant delete shop --dry-run", 0, "remain"),
+    ("tenant delete shop", 1, "--delete-acls or --keep-acls"),
+    ("tenant delete shop --delete-acls --dry-run", 0, "remain"),
     ("tenant delete shop web", 3, "web not found"),
     ("topic create shop.big --partitions 51", 1, "POLICY_VIOLATION"),
     ("feature downgrade barnabas.extensions.version=0", 1, "shop"),
@@ -100,12 +101,22 @@ fn definition(cli: &Cli<'_>) -> Result<()> {
         ensure!(status.code() == Some(code) && text.contains(part), "`{line}`: {status}: {text}");
     }
     let alter = "tenant alter shop --unset partitions --prefix web. --allow-broker-configs";
-    for line in [alter, "tenant delete shop"] {
+    let granted = |count: usize| {
+        until(&format!("alice has {count} ACLs"), VISIBLE_TIMEOUT, || {
+            let acls = cli.json("acl list alice")?;
+            Ok((acls.as_array().map(Vec::len) != Some(count)).then(|| acls.to_string()))
+        })
+    };
+    for (line, acls) in
+        [(alter, 3), ("tenant delete shop --keep-acls", 3), ("tenant delete shop --delete-acls", 0)]
+    {
         let undo = change(&mut cli.command(line))?;
+        granted(acls)?;
         let is_same = || cli.json("tenant describe shop").is_ok_and(|it| it == original);
         ensure!(!is_same(), "`{line}` changed nothing");
         revert(cli, &undo)?;
         ensure!(is_same(), "`{undo}` did not undo `{line}`");
+        granted(3)?;
     }
     ensure!(names(&cli.json("tenant list")?) == ["shop"], "a dry run created a tenant");
     Ok(())

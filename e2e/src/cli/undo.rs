@@ -56,7 +56,7 @@ pub(super) fn acls(cli: &Cli<'_>) -> Result<()> {
     expect(cli, "acl list erin", "permission", &json!(all))?;
     cli.run("acl delete erin --all --dry-run")?;
     let undo = change(&mut cli.command("acl delete erin --all"))?;
-    expect(cli, "acl list erin", "permission", &json!([]))?;
+    expect(cli, "acl list erin", "permission", &json!(["deny"]))?;
     revert(cli, &undo)?;
     expect(cli, "acl list erin", "permission", &json!(all))?;
     expect(cli, "acl list erin --on topic:stars", "permission", &json!([]))?;

@@ -201,7 +201,8 @@ fn import(source: &Target, target: &Target) -> Result<()> {
         side.cli(&format!("acl create {acl}{flag}"))?;
         await_listing(side, acl, true)?;
         expect_failure(&[], cause)?;
-        side.cli(&format!("acl delete {acl}"))?;
+        let permission = if flag.is_empty() { "allow" } else { "deny" };
+        side.cli(&format!("acl delete {acl} --permission {permission}"))?;
         await_listing(side, acl, false)?;
     }
     for text in ["INVALID_REPLICATION_FACTOR", "note: the source sets super.users"] {

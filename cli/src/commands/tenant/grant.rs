@@ -1,8 +1,10 @@
 //! The ACLs of `tenant create --grant`.
 
 use barnabas_metadata::tenant::Tenant;
+use barnabas_wire::ErrorCode;
 
-use crate::admin::acls::Acl;
+use crate::admin::acls::{Acl, Filter};
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 
 /// Allows a tenant's principals everything under its prefixes. Fails if that would include names
@@ -20,13 +22,31 @@ pub(super) fn acls(tenant: &Tenant, others: &[Tenant]) -> Result<Vec<Acl>> {
     } else if let Some(overlap) = overlaps(tenant, others).first() {
         format!("would include another tenant's names, because {overlap}")
     } else {
-        let topics = tenant.topic_prefixes.iter().map(|it| format!("topic:{it}*"));
-        let ids = |it| [format!("group:{it}*"), format!("transactional-id:{it}*")];
-        let resources: Vec<_> = topics.chain(tenant.group_prefixes.iter().flat_map(ids)).collect();
-        let of = |principal| resources.iter().map(move |on| Acl::allowing_all(principal, on));
-        return tenant.principals.iter().map(String::as_str).flat_map(of).collect();
+        return granted(tenant).collect();
     };
     Err(Error::Usage(format!("--grant {problem}: change that, or use `barnabas acl create`")))
+}
+
+fn granted(tenant: &Tenant) -> impl Iterator<Item = Result<Acl>> {
+    let topics = tenant.topic_prefixes.iter().map(|it| format!("topic:{it}*"));
+    let ids = |it| [format!("group:{it}*"), format!("transactional-id:{it}*")];
+    let resources = topics.chain(tenant.group_prefixes.iter().flat_map(ids));
+    tenant.principals.iter().flat_map(move |principal| {
+        resources.clone().map(move |on| Acl::allowing_all(principal, &on))
+    })
+}
+
+/// The ACLs in the cluster that `--grant` would create for the tenant.
+pub(super) async fn existing(cluster: &Cluster, tenant: &Tenant) -> Result<Vec<Acl>> {
+    let mut found = Vec::new();
+    for principal in &tenant.principals {
+        let filter = Filter { principal: Some(principal.clone()), ..Filter::default() };
+        match filter.find(cluster).await {
+            Err(Error::Rejected(it)) if it.code == ErrorCode::SECURITY_DISABLED => break,
+            acls => found.extend(acls?),
+        }
+    }
+    Ok(granted(tenant).flatten().filter(|acl| found.contains(acl)).collect())
 }
 
 /// A note if a prefix ends without a separator, as `shop` does, which also covers `shopping`.
