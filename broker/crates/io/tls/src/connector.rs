@@ -44,7 +44,7 @@ impl TlsConnector {
     pub fn with_system_roots(settings: TlsSettings) -> Result<Self, TlsError> {
         let build = |settings: &TlsSettings, mut stores: Stores| {
             match public_roots::system() {
-                Ok(roots) => stores.trusted.get_or_insert_default().extend(roots),
+                Ok(roots) => stores.trusted.get_or_insert_default().certificates.extend(roots),
                 Err(error) => {
                     tracing::warn!(%error, "failed to load system CAs; using only the trust store");
                 }
@@ -101,7 +101,8 @@ fn client_config(settings: &TlsSettings, stores: Stores) -> Result<ClientConfig,
     };
     let provider = parameters::provider(settings)?;
     let versions = parameters::versions(settings)?;
-    let verifier = verifier::server_verifier(trusted, &provider, settings.verifies_host)?;
+    let verifier =
+        verifier::server_verifier(trusted.certificates, &provider, settings.verifies_host)?;
     let builder =
         ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);

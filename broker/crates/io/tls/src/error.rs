@@ -63,6 +63,9 @@ pub enum HandshakeError {
     /// The client resumed a session whose certificates are no longer valid.
     #[error("the client resumed a TLS session whose certificate is no longer valid: {0}")]
     Resumption(rustls::Error),
+    /// A CRL that was loaded during the handshake rejects the client's certificate.
+    #[error("the client's certificate is revoked")]
+    Revoked,
     /// The client's certificate has no subject that can be read.
     #[error("the subject of the client's certificate cannot be read")]
     Subject,

@@ -7,5 +7,5 @@ use crate::{TlsError, TrustStore, store};
 /// # Errors
 /// [`TlsError`] if the store cannot be read or has no certificate.
 pub fn trusted_certificates(trust_store: &TrustStore) -> Result<Vec<Vec<u8>>, TlsError> {
-    Ok(store::trusted(trust_store)?.iter().map(|certificate| certificate.to_vec()).collect())
+    Ok(store::trusted(trust_store)?.certificates.iter().map(|it| it.to_vec()).collect())
 }

@@ -8,6 +8,7 @@
 
 mod certificate;
 mod connector;
+mod crl;
 mod encrypted_key;
 mod error;
 mod export;
@@ -29,6 +30,7 @@ mod verifier;
 
 pub use certificate::{ClientCertificate, subject};
 pub use connector::{TlsConnector, TlsDialer};
+pub use crl::{embed_crls, embedded_crls};
 pub use error::{HandshakeError, TlsError};
 pub use export::trusted_certificates;
 pub use failure::CertificateFailure;

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use crate::certificate::{ClientCertificate, client, is_valid_at};
+use crate::crl::Crls;
 use crate::handshake_limit::HandshakeLimit;
 use crate::read_ahead::ReadAhead;
 use crate::reloadable::{Reloadable, Stores};
@@ -42,6 +43,7 @@ struct Context {
     config: ArcSwap<ServerConfig>,
     /// `None` if clients are not asked for a certificate.
     verifier: Option<Arc<dyn ClientCertVerifier>>,
+    crls: Option<Arc<Crls>>,
     principals: SslPrincipalMapper,
 }
 
@@ -93,6 +95,14 @@ impl TlsListener {
         self.reloadable.validate(settings, changed)
     }
 
+    /// Whether the current CRLs reject a certificate that this listener has accepted: they list it
+    /// or its CA, or its CA has no CRL. Can change whenever [`Self::update`] does not return
+    /// `Ok(false)`.
+    #[must_use]
+    pub fn is_revoked(&self, certificate: &ClientCertificate) -> bool {
+        self.reloadable.get().crls.as_ref().is_some_and(|crls| crls.check(certificate).is_err())
+    }
+
     /// Performs the handshake, during which the client may send at most 40 KiB. The caller applies
     /// the timeout.
     ///
@@ -128,6 +138,10 @@ impl TlsListener {
         let leaf = chain.first();
         let (principal, certificate) =
             leaf.map(|leaf| identify(&context.principals, leaf)).transpose()?.unzip();
+        // The client decides how long a handshake with the previous CRLs lasts.
+        if certificate.as_ref().is_some_and(|certificate| self.is_revoked(certificate)) {
+            return Err(HandshakeError::Revoked);
+        }
         Ok(Accepted { stream: Box::new(TlsStream::new(stream)), principal, certificate })
     }
 }
@@ -199,9 +213,12 @@ fn context(settings: &TlsSettings, stores: Stores) -> Result<Context, TlsError> 
     let versions = parameters::versions(settings)?;
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider));
     let builder = builder.with_protocol_versions(&versions)?;
+    let crls = stores.crls.or_else(|| stores.trusted.as_ref()?.crls.clone());
     let verifier = match (settings.client_auth, stores.trusted) {
         (ClientAuth::None, _) => None,
-        (auth, Some(trusted)) => Some(verifier::client_verifier(trusted, &provider, auth)?),
+        (auth, Some(trusted)) => {
+            Some(verifier::client_verifier(trusted.certificates, crls.clone(), &provider, auth)?)
+        }
         (_, None) => {
             let reason =
                 "ssl.truststore.location is not set: ssl.client.auth requires a trust store";
@@ -214,8 +231,8 @@ fn context(settings: &TlsSettings, stores: Stores) -> Result<Context, TlsError> 
     };
     let mut config = builder.with_single_cert(key_pair.chain, key_pair.key)?;
     // Resumption skips most of the handshake. Each configuration gets new ticket keys, so a client
-    // that is no longer trusted cannot resume with an old ticket.
+    // that is no longer trusted, or is revoked, cannot resume with an old ticket.
     config.ticketer = Ticketer::new()?;
     let principals = SslPrincipalMapper::parse(&settings.principal_rules)?;
-    Ok(Context { config: ArcSwap::from_pointee(config), verifier, principals })
+    Ok(Context { config: ArcSwap::from_pointee(config), verifier, crls, principals })
 }

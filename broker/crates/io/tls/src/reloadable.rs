@@ -9,17 +9,19 @@ use std::time::SystemTime;
 use arc_swap::ArcSwap;
 use barnabas_runtime::Unpoisoned;
 use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
 
 use crate::certificate::{CertificateIdentity, identity};
-use crate::store::{KeyPair, key_pair, trusted};
-use crate::{KeyStore, TlsError, TlsSettings, TrustStore};
+use crate::crl::Crls;
+use crate::store::{KeyPair, Trust, crls, key_pair, trusted};
+use crate::{ClientAuth, KeyStore, TlsError, TlsSettings, TrustStore};
 
 /// The content of the stores.
 #[derive(Clone)]
 pub(crate) struct Stores {
     pub(crate) key_pair: Option<KeyPair>,
-    pub(crate) trusted: Option<Vec<CertificateDer<'static>>>,
+    pub(crate) trusted: Option<Trust>,
+    /// The content of `barnabas.ssl.crl.location`.
+    pub(crate) crls: Option<Arc<Crls>>,
 }
 
 type Build<T> = fn(&TlsSettings, Stores) -> Result<T, TlsError>;
@@ -45,12 +47,13 @@ struct Active {
     stores: Stores,
 }
 
-/// The result of loading both stores independently.
+/// The result of loading the stores independently.
 struct Reload {
     /// The new state. A store that failed to load keeps its previous value.
     next: Active,
     key_error: Option<TlsError>,
     trust_error: Option<TlsError>,
+    crl_error: Option<TlsError>,
 }
 
 /// File metadata used to detect modifications.
@@ -64,10 +67,9 @@ impl<T> Reloadable<T> {
     pub(crate) fn new(settings: TlsSettings, build: Build<T>) -> Result<Self, TlsError> {
         // Stat the files before loading, so that a concurrent change triggers a reload.
         let files = stamps(&settings);
-        let stores = Stores {
-            key_pair: settings.key_store.as_ref().map(key_pair).transpose()?,
-            trusted: load_trusted(&settings)?,
-        };
+        let key_pair = settings.key_store.as_ref().map(key_pair).transpose()?;
+        let trusted = load_trusted(&settings)?;
+        let stores = Stores { key_pair, crls: load_crls(&settings, trusted.as_ref())?, trusted };
         let value = build(&settings, stores.clone())?;
         let active = Active { settings: settings.clone(), stores };
         let source = Mutex::new(Source { desired: settings, files, active });
@@ -81,8 +83,9 @@ impl<T> Reloadable<T> {
     /// Applies new settings, if given, and reloads files modified since the last call. Returns
     /// whether anything changed.
     ///
-    /// The key store, the trust store and the remaining settings are applied independently, so that
-    /// a broken one cannot delay the removal of a CA. Each attempt reports its errors once.
+    /// The key store, the trust store, the CRLs and the remaining settings are applied
+    /// independently, so that a broken one cannot delay the removal of a CA. Each attempt reports
+    /// its errors once.
     pub(crate) fn update(&self, settings: Option<TlsSettings>) -> Result<bool, TlsError> {
         let mut source = self.source.lock().unpoisoned();
         let desired = settings.unwrap_or_else(|| source.desired.clone());
@@ -91,10 +94,11 @@ impl<T> Reloadable<T> {
         if desired == source.desired && files.iter().all(|file| source.files.contains(file)) {
             return Ok(false);
         }
-        let Reload { mut next, key_error, trust_error } = source.active.reload(&desired);
+        let Reload { mut next, key_error, trust_error, crl_error } = source.active.reload(&desired);
         source.desired = desired;
         source.files = files;
-        let mut errors: Vec<TlsError> = key_error.into_iter().chain(trust_error).collect();
+        let mut errors: Vec<TlsError> =
+            [key_error, trust_error, crl_error].into_iter().flatten().collect();
         let value = match (self.build)(&next.settings, next.stores.clone()) {
             Ok(value) => value,
             Err(error) => {
@@ -125,10 +129,11 @@ impl<T> Reloadable<T> {
         changed: &[&str],
     ) -> Result<(), TlsError> {
         let active = self.source.lock().unpoisoned().active.clone();
-        let Reload { next, key_error, trust_error } = active.reload(settings);
+        let Reload { next, key_error, trust_error, crl_error } = active.reload(settings);
         let changes = |prefix: &str| changed.iter().any(|name| name.starts_with(prefix));
         let key_error = key_error.filter(|_| changes("ssl.keystore.") || changes("ssl.key."));
-        match key_error.or(trust_error.filter(|_| changes("ssl.truststore."))) {
+        let trust_error = trust_error.filter(|_| changes("ssl.truststore."));
+        match key_error.or(trust_error).or(crl_error.filter(|_| changes("ssl.client.auth"))) {
             Some(error) => Err(error),
             None => (self.build)(&next.settings, next.stores).map(drop),
         }
@@ -162,8 +167,13 @@ impl Active {
                 (renewed.unwrap_or_else(|_| self.stores.trusted.clone()), Some(error))
             }
         };
-        let next = Self { settings, stores: Stores { key_pair, trusted } };
-        Reload { next, key_error, trust_error }
+        let (crls, crl_error) = match load_crls(desired, trusted.as_ref()) {
+            Ok(crls) => (crls, None),
+            // Without an earlier CRL, no certificate is accepted.
+            Err(error) => (Some(self.stores.crls.clone().unwrap_or_default()), Some(error)),
+        };
+        let next = Self { settings, stores: Stores { key_pair, trusted, crls } };
+        Reload { next, key_error, trust_error, crl_error }
     }
 
     /// Loads a key store that is to replace the active one.
@@ -175,16 +185,21 @@ impl Active {
     }
 }
 
-fn load_trusted(settings: &TlsSettings) -> Result<Option<Vec<CertificateDer<'static>>>, TlsError> {
+fn load_trusted(settings: &TlsSettings) -> Result<Option<Trust>, TlsError> {
     let Some(store) = &settings.trust_store else { return Ok(None) };
-    let certificates = trusted(store)?;
+    let trust = trusted(store)?;
     let mut roots = RootCertStore::empty();
-    for certificate in &certificates {
+    for certificate in &trust.certificates {
         roots.add(certificate.clone()).map_err(|error| {
             TlsError::Certificate(format!("the trust store has a malformed certificate: {error}"))
         })?;
     }
-    Ok(Some(certificates))
+    Ok(Some(trust))
+}
+
+fn load_crls(settings: &TlsSettings, trust: Option<&Trust>) -> Result<Option<Arc<Crls>>, TlsError> {
+    let path = settings.crl_file.as_ref().filter(|_| settings.client_auth != ClientAuth::None);
+    path.zip(trust).map(|(path, trust)| crls(path, trust).map(Arc::new)).transpose()
 }
 
 fn identity_of(key_pair: Option<&KeyPair>) -> Option<CertificateIdentity> {
@@ -218,7 +233,7 @@ fn check_identity(
 }
 
 fn stamps(settings: &TlsSettings) -> Vec<FileStamp> {
-    let mut files: Vec<&Path> = Vec::new();
+    let mut files = Vec::from_iter(settings.crl_file.as_deref());
     if let Some(KeyStore::File { path, .. }) = &settings.key_store {
         files.push(path);
     }

@@ -85,6 +85,8 @@ pub struct TlsSettings {
     pub key_store: Option<KeyStore>,
     /// Trusted certificates.
     pub trust_store: Option<TrustStore>,
+    /// `barnabas.ssl.crl.location`: the CRLs of all CAs that issue client certificates.
+    pub crl_file: Option<PathBuf>,
     /// `ssl.client.auth`.
     pub client_auth: ClientAuth,
     /// `ssl.enabled.protocols`; empty for the secure defaults.
@@ -124,6 +126,7 @@ impl TlsSettings {
         Ok(Self {
             key_store: key_store(&get)?,
             trust_store: trust_store(&get)?,
+            crl_file: get("barnabas.ssl.crl.location").map(PathBuf::from),
             client_auth: choice(&get, "ssl.client.auth", &client_auth)?,
             protocols: list("ssl.enabled.protocols"),
             cipher_suites: list("ssl.cipher.suites"),

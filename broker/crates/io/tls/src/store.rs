@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use p12_keystore::{Pkcs12Archive, Pkcs12ImportPolicy};
 use pkcs8::der::{AnyRef, Decode};
@@ -12,6 +13,7 @@ use rustls::pki_types::{
 };
 use rustls::sign::CertifiedKey;
 
+use crate::crl::Crls;
 use crate::jks::{self, Jks};
 use crate::pem::{self, Block};
 use crate::settings::{KeyStore, Secret, TrustStore};
@@ -35,6 +37,14 @@ impl Clone for KeyPair {
     fn clone(&self) -> Self {
         Self { chain: self.chain.clone(), key: self.key.clone_key() }
     }
+}
+
+/// The content of a trust store.
+#[derive(Clone, Default)]
+pub(crate) struct Trust {
+    pub(crate) certificates: Vec<CertificateDer<'static>>,
+    /// The CRLs that the operator embeds in a PEM file.
+    pub(crate) crls: Option<Arc<Crls>>,
 }
 
 /// File format, detected from the content regardless of the name and `ssl.keystore.type`.
@@ -91,30 +101,48 @@ fn check_key_pair(pair: &KeyPair) -> Result<(), String> {
 }
 
 /// Loads the trusted certificates.
-pub(crate) fn trusted(store: &TrustStore) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    match store {
+pub(crate) fn trusted(store: &TrustStore) -> Result<Trust, TlsError> {
+    let mut crls = None;
+    let certificates = match store {
         TrustStore::System => crate::public_roots::system(),
         TrustStore::Inline(text) => certificates("ssl.truststore.certificates", text),
         TrustStore::File { path, password } => {
             let origin = path.display().to_string();
             match read(path)? {
-                Content::Pem(text) => certificates(&origin, &text),
+                Content::Pem(text) => {
+                    crls = pem::blocks(&text).ok().and_then(|blocks| Crls::embedded(&blocks));
+                    certificates(&origin, &text)
+                }
                 Content::Pkcs12(store) => pkcs12_trusted(&origin, &store, password.as_ref()),
                 Content::Jks(store) => jks_trusted(&origin, &store, password.as_ref()),
             }
         }
-    }
+    };
+    Ok(Trust { certificates: certificates?, crls: crls.map(Arc::new) })
 }
 
-fn read(path: &Path) -> Result<Content, TlsError> {
-    let invalid = |reason: &str| content(&path.display().to_string(), reason);
+/// Loads and verifies a file of CRLs.
+pub(crate) fn crls(path: &Path, trust: &Trust) -> Result<Crls, TlsError> {
+    Crls::new(&read_bytes(path)?, &trust.certificates).map_err(|reason| {
+        content(&format!("{} (barnabas.ssl.crl.location)", path.display()), reason)
+    })
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, TlsError> {
     let mut bytes = Vec::new();
     File::open(path)
         .and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
         .map_err(|source| TlsError::Read { path: path.to_owned(), source })?;
     if bytes.len() > FILE_BYTES_MAX {
-        return Err(invalid("is larger than 16 MiB: name a key store or a trust store"));
+        let reason = "is larger than 16 MiB: name a key store, a trust store or a CRL";
+        return Err(content(&path.display().to_string(), reason));
     }
+    Ok(bytes)
+}
+
+fn read(path: &Path) -> Result<Content, TlsError> {
+    let invalid = |reason: &str| content(&path.display().to_string(), reason);
+    let bytes = read_bytes(path)?;
     if bytes.starts_with(&jks::MAGIC) {
         return Ok(Content::Jks(bytes));
     }

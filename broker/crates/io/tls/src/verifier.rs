@@ -15,18 +15,22 @@ use rustls::{
     SignatureScheme,
 };
 
-use crate::certificate::is_valid_at;
+use crate::certificate::{client, is_valid_at};
+use crate::crl::Crls;
 use crate::unsupported::{Unsupported, check_version, explain_chain, explain_key};
 use crate::{ClientAuth, TlsError};
 
 /// Clients do not send a certificate that the server could not accept.
 const NO_CERTIFICATE: &str = "peer sent no certificates: the client has none, none from a CA in \
     the trust store, or one with an unsupported key such as RSA-PSS or DSA";
+const NO_CRL: &str = "the issuer of the client certificate is not in the trust store, has no CRL, \
+    or is revoked";
 
 type Trusted = Vec<CertificateDer<'static>>;
 
 pub(crate) fn client_verifier(
     trusted: Trusted,
+    crls: Option<Arc<Crls>>,
     provider: &Arc<CryptoProvider>,
     auth: ClientAuth,
 ) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
@@ -37,7 +41,7 @@ pub(crate) fn client_verifier(
         ClientAuth::Requested | ClientAuth::None => builder.allow_unauthenticated(),
     };
     let webpki = builder.build().map_err(|error| TlsError::Settings(error.to_string()))?;
-    Ok(Arc::new(ClientVerifier { webpki, trusted }))
+    Ok(Arc::new(ClientVerifier { webpki, trusted, crls }))
 }
 
 pub(crate) fn server_verifier(
@@ -57,6 +61,9 @@ pub(crate) fn simplify_error(error: io::Error) -> io::Error {
     let rewritten = match error.get_ref().and_then(|cause| cause.downcast_ref::<Error>()) {
         Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => {
             reason.downcast_ref::<Unsupported>().map(|reason| io::Error::new(kind, *reason))
+        }
+        Some(Error::InvalidCertificate(CertificateError::UnknownRevocationStatus)) => {
+            Some(io::Error::new(kind, NO_CRL))
         }
         Some(Error::NoCertificatesPresented) => Some(io::Error::new(kind, NO_CERTIFICATE)),
         _ => None,
@@ -88,6 +95,7 @@ fn is_trusted(
 struct ClientVerifier {
     webpki: Arc<dyn ClientCertVerifier>,
     trusted: Trusted,
+    crls: Option<Arc<Crls>>,
 }
 
 impl ClientCertVerifier for ClientVerifier {
@@ -102,10 +110,15 @@ impl ClientCertVerifier for ClientVerifier {
     fn verify_client_cert(
         &self,
         certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
+        mut intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         check_version(certificate)?;
+        if let Some(crls) = &self.crls {
+            crls.check(&client(certificate).ok_or(CertificateError::BadEncoding)?.1)?;
+            // An intermediate CA that only the client has could take the name of one with a CRL.
+            intermediates = &[];
+        }
         if is_trusted(&self.trusted, certificate, now)? {
             return Ok(ClientCertVerified::assertion());
         }

@@ -8,6 +8,7 @@
 )]
 
 mod ca;
+mod crls;
 mod handshakes;
 mod rejections;
 mod reloads;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use barnabas_tls::TlsListener;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, HandshakeKind, RootCertStore};
+use rustls::{ClientConfig, HandshakeKind, RootCertStore, SupportedProtocolVersion};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
@@ -14,6 +14,13 @@ use crate::ca::TestCa;
 
 /// A client that trusts the CA and presents a certificate issued by it.
 fn client(ca: &TestCa) -> ClientConfig {
+    client_with(ca, rustls::DEFAULT_VERSIONS)
+}
+
+pub(crate) fn client_with(
+    ca: &TestCa,
+    versions: &[&'static SupportedProtocolVersion],
+) -> ClientConfig {
     let mut trusted = RootCertStore::empty();
     trusted.add(CertificateDer::from(ca.der().to_vec())).unwrap();
     let path = ca.path("client.pem");
@@ -21,12 +28,12 @@ fn client(ca: &TestCa) -> ClientConfig {
     let key = PrivateKeyDer::from_pem_file(&path).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = ClientConfig::builder_with_provider(provider);
-    let builder = builder.with_safe_default_protocol_versions().unwrap();
+    let builder = builder.with_protocol_versions(versions).unwrap();
     builder.with_root_certificates(trusted).with_client_auth_cert(chain, key).unwrap()
 }
 
 /// Returns the handshake kind and the principal, or `None` if the listener rejects the client.
-async fn handshake(
+pub(crate) async fn handshake(
     listener: &TlsListener,
     client: &TlsConnector,
 ) -> Option<(HandshakeKind, String)> {

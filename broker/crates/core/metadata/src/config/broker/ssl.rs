@@ -4,6 +4,13 @@ use crate::config::define::{def, null, reason};
 use crate::config::{ConfigDef, ConfigType, Validator};
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
+    null(
+        "barnabas.ssl.crl.location",
+        ConfigType::String,
+        "File with a CRL, in PEM or DER, of each CA that issues client certificates. Not a config \
+         of Apache Kafka.",
+    )
+    .internal(),
     def(
         "ssl.allow.dn.changes",
         ConfigType::Boolean,
