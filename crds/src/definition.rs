@@ -67,6 +67,7 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
             crate::cluster::declare_bucket_rules(&mut schema);
             crate::cluster::declare_http_api_rules(&mut schema["properties"]["spec"]);
         }
+        crate::unknown_fields::reject_unknown_fields(&crd.spec.names.kind, &mut schema);
         let schema: JSONSchemaProps =
             serde_json::from_value(schema).expect("schema should deserialize");
         version.schema.get_or_insert_default().open_api_v3_schema = Some(schema);

@@ -28,6 +28,7 @@ mod scalar;
 pub mod schema;
 pub mod tenant;
 pub mod topic;
+mod unknown_fields;
 pub mod user;
 
 pub use cluster::{KafkaCluster, KafkaClusterSpec, KafkaClusterStatus};

@@ -368,6 +368,10 @@ spec:
             - source
             - topics
             type: object
+            x-kubernetes-preserve-unknown-fields: true
+            x-kubernetes-validations:
+            - message: 'has an unknown field: use only approvals, clusterRef, excludeGroups, excludeTopics, followLogStart, groups, quietPeriodSeconds, replicationFactor, source, state, throttleBytesPerSecond, topicConfig, topics'
+              rule: 'size(dyn(self)) <= 3 + (has(dyn(self).approvals) ? 1 : 0) + (has(dyn(self).excludeGroups) ? 1 : 0) + (has(dyn(self).excludeTopics) ? 1 : 0) + (has(dyn(self).followLogStart) ? 1 : 0) + (has(dyn(self).groups) ? 1 : 0) + (has(dyn(self).quietPeriodSeconds) ? 1 : 0) + (has(dyn(self).replicationFactor) ? 1 : 0) + (has(dyn(self).state) ? 1 : 0) + (has(dyn(self).throttleBytesPerSecond) ? 1 : 0) + (has(dyn(self).topicConfig) ? 1 : 0)'
           status:
             default:
               conditions:

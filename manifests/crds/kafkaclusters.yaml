@@ -73,6 +73,20 @@ spec:
           spec:
             description: The desired state of a Kafka cluster.
             properties:
+              Authorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'Authorization is not supported here: use authorization'
+                  rule: 'false'
+              Config:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'Config is not supported here: use config'
+                  rule: 'false'
               adoption:
                 description: The progress of `barnabas adopt strimzi`. While it is set, the operator manages no topics, users or Services, and changes nothing that Apache Kafka could not read.
                 properties:
@@ -92,6 +106,34 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              athorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'athorization is not supported here: use authorization'
+                  rule: 'false'
+              atuhorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'atuhorization is not supported here: use authorization'
+                  rule: 'false'
+              auhorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'auhorization is not supported here: use authorization'
+                  rule: 'false'
+              auhtorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'auhtorization is not supported here: use authorization'
+                  rule: 'false'
               authentication:
                 description: 'Not supported: set tls: true and authentication on the listener.'
                 type: object
@@ -99,11 +141,81 @@ spec:
                 x-kubernetes-validations:
                 - message: 'authentication is not supported here: set tls: true and authentication on the listener'
                   rule: 'false'
+              authoirzation:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoirzation is not supported here: use authorization'
+                  rule: 'false'
+              authoization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoization is not supported here: use authorization'
+                  rule: 'false'
+              authoriation:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoriation is not supported here: use authorization'
+                  rule: 'false'
+              authoriaztion:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoriaztion is not supported here: use authorization'
+                  rule: 'false'
+              authorisation:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorisation is not supported here: use authorization'
+                  rule: 'false'
               authority:
                 description: 'Deprecated: use `caSecretName`. If both are set, they must be equal.'
                 maxLength: 253
                 pattern: ^[-a-z0-9.]+$
                 type: string
+              authorizaion:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizaion is not supported here: use authorization'
+                  rule: 'false'
+              authorizaiton:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizaiton is not supported here: use authorization'
+                  rule: 'false'
+              authorizatin:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizatin is not supported here: use authorization'
+                  rule: 'false'
+              authorizatino:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizatino is not supported here: use authorization'
+                  rule: 'false'
+              authorizatio:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizatio is not supported here: use authorization'
+                  rule: 'false'
               authorization:
                 description: 'With `layout: Strimzi`, decides on all listeners whether ACLs apply, and to whom. Unauthenticated clients have only the ACLs of `ANONYMOUS`. A change restarts the nodes.'
                 properties:
@@ -124,6 +236,83 @@ spec:
                     - none
                     type: string
                 type: object
+              authorizations:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizations is not supported here: use authorization'
+                  rule: 'false'
+              authorizatoin:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizatoin is not supported here: use authorization'
+                  rule: 'false'
+              authorizaton:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorizaton is not supported here: use authorization'
+                  rule: 'false'
+              authoriztaion:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoriztaion is not supported here: use authorization'
+                  rule: 'false'
+              authoriztion:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authoriztion is not supported here: use authorization'
+                  rule: 'false'
+              authorzation:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorzation is not supported here: use authorization'
+                  rule: 'false'
+              authorziation:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authorziation is not supported here: use authorization'
+                  rule: 'false'
+              authrization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authrization is not supported here: use authorization'
+                  rule: 'false'
+              authroization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'authroization is not supported here: use authorization'
+                  rule: 'false'
+              autohrization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'autohrization is not supported here: use authorization'
+                  rule: 'false'
+              autorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'autorization is not supported here: use authorization'
+                  rule: 'false'
               balancing:
                 description: How the operator balances replicas and leaders across brokers.
                 properties:
@@ -136,6 +325,13 @@ spec:
                     - false
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
+              brokerConfig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'brokerConfig is not supported here: use config'
+                  rule: 'false'
               caSecretName:
                 description: 'Name of a Secret in this namespace with your CA certificate and key (`tls.crt` and `tls.key`, as cert-manager writes them). Certificates that the operator issues for listeners and KafkaUsers chain to this CA. Requires a listener with `tls: true`.'
                 maxLength: 253
@@ -159,6 +355,62 @@ spec:
                 description: The ID of a cluster to recover from volumes whose PVCs were recreated. Each node needs its PVC beforehand. By default, the ID is read from retained PVCs, or generated.
                 pattern: ^[A-Za-z0-9_-]{22}$
                 type: string
+              cnfig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'cnfig is not supported here: use config'
+                  rule: 'false'
+              cnofig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'cnofig is not supported here: use config'
+                  rule: 'false'
+              cofig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'cofig is not supported here: use config'
+                  rule: 'false'
+              cofnig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'cofnig is not supported here: use config'
+                  rule: 'false'
+              conf:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'conf is not supported here: use config'
+                  rule: 'false'
+              confg:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'confg is not supported here: use config'
+                  rule: 'false'
+              confgi:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'confgi is not supported here: use config'
+                  rule: 'false'
+              confi:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'confi is not supported here: use config'
+                  rule: 'false'
               config:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
@@ -179,8 +431,8 @@ spec:
                   messageExpression: self.filter(k, !(!(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator for each listener:' + ' use authentication of the listener')
                   rule: self.all(k, !(['sasl.','ssl.client.auth'].exists(m, k.startsWith(m))))
                 - message: 'a config is managed by the operator: use certificate or authentication.clientCaSecretName of the listener'
-                  messageExpression: self.filter(k, !(!(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m)))))[0] + (' is managed by the operator:' + ' use certificate or authentication.clientCaSecretName of the listener')
-                  rule: self.all(k, !(['ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m))))
+                  messageExpression: self.filter(k, !(!(['barnabas.ssl.','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m)))))[0] + (' is managed by the operator:' + ' use certificate or authentication.clientCaSecretName of the listener')
+                  rule: self.all(k, !(['barnabas.ssl.','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust'].exists(m, k.startsWith(m))))
                 - message: 'a config is set by the operator: use console, schemaRegistry or restProxy'
                   messageExpression: self.filter(k, !(!(['console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover'].exists(m, k.startsWith(m)))))[0] + (' is set by the operator:' + ' use console, schemaRegistry or restProxy')
                   rule: self.all(k, !(['console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover'].exists(m, k.startsWith(m))))
@@ -203,8 +455,8 @@ spec:
                   messageExpression: self.filter(k, !(!(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)))))[0] + (' belongs to a feature that KafkaCluster does not support:' + ' remove it')
                   rule: self.all(k, !(['alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m))))
                 - message: 'a config is not a broker config supported by this version: correct or remove the name'
-                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.listener.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover','remote.log.metadata.','remote.log.storage.','rlmm.config.','rsm.config.','inter.broker.protocol.','log.message.format.','cleanup.policy','max.message.bytes','retention.','segment.','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.backup.position.topics','barnabas.bucket.checksum.enable','barnabas.bucket.kms.key.id','barnabas.bucket.orphan.grace.ms','barnabas.bucket.request.timeout.ms','barnabas.client.failover.enable','barnabas.log.durable.acks','barnabas.replica.fetch.interval.ms','barnabas.restore.deleted.topics','barnabas.restore.lost.objects','barnabas.restore.min.retention.ms','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','errors.deadletterqueue.auto.create.topics.enable','errors.deadletterqueue.topic.name.prefix','fetch.max.bytes','fetch.purgatory.purge.interval.requests','follower.fetch.last.tiered.offset.enable','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.assignors','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.rack.aware.assignment.tags','group.streams.session.timeout.ms','group.streams.topology.description.plugin.class','http.api.allowed.hosts','http.api.idle.timeout.ms','http.api.max.buffered.bytes','http.api.max.connections','http.api.max.request.bytes','http.api.transfer.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.remote.copy.lag.bytes','log.remote.copy.lag.ms','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.decompressed.message.bytes','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','remote.fetch.max.wait.ms','remote.list.offsets.request.timeout.ms','remote.log.index.file.cache.total.size.bytes','remote.log.manager.copier.thread.pool.size','remote.log.manager.copy.max.bytes.per.second','remote.log.manager.copy.quota.window.num','remote.log.manager.copy.quota.window.size.seconds','remote.log.manager.expiration.thread.pool.size','remote.log.manager.fetch.max.bytes.per.second','remote.log.manager.fetch.quota.window.num','remote.log.manager.fetch.quota.window.size.seconds','remote.log.manager.follower.thread.pool.size','remote.log.manager.task.interval.ms','remote.log.manager.thread.pool.size','remote.log.reader.max.pending.tasks','remote.log.reader.threads','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','rest.proxy.consumer.instance.timeout.ms','rest.proxy.consumer.instances.max','rest.proxy.consumer.instances.per.user.max','schema.registry.max.bytes','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config supported by this version:' + ' correct or remove the name')
-                  rule: self.all(k, ['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.listener.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover','remote.log.metadata.','remote.log.storage.','rlmm.config.','rsm.config.','inter.broker.protocol.','log.message.format.','cleanup.policy','max.message.bytes','retention.','segment.','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.backup.position.topics','barnabas.bucket.checksum.enable','barnabas.bucket.kms.key.id','barnabas.bucket.orphan.grace.ms','barnabas.bucket.request.timeout.ms','barnabas.client.failover.enable','barnabas.log.durable.acks','barnabas.replica.fetch.interval.ms','barnabas.restore.deleted.topics','barnabas.restore.lost.objects','barnabas.restore.min.retention.ms','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','errors.deadletterqueue.auto.create.topics.enable','errors.deadletterqueue.topic.name.prefix','fetch.max.bytes','fetch.purgatory.purge.interval.requests','follower.fetch.last.tiered.offset.enable','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.assignors','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.rack.aware.assignment.tags','group.streams.session.timeout.ms','group.streams.topology.description.plugin.class','http.api.allowed.hosts','http.api.idle.timeout.ms','http.api.max.buffered.bytes','http.api.max.connections','http.api.max.request.bytes','http.api.transfer.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.remote.copy.lag.bytes','log.remote.copy.lag.ms','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.decompressed.message.bytes','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','remote.fetch.max.wait.ms','remote.list.offsets.request.timeout.ms','remote.log.index.file.cache.total.size.bytes','remote.log.manager.copier.thread.pool.size','remote.log.manager.copy.max.bytes.per.second','remote.log.manager.copy.quota.window.num','remote.log.manager.copy.quota.window.size.seconds','remote.log.manager.expiration.thread.pool.size','remote.log.manager.fetch.max.bytes.per.second','remote.log.manager.fetch.quota.window.num','remote.log.manager.fetch.quota.window.size.seconds','remote.log.manager.follower.thread.pool.size','remote.log.manager.task.interval.ms','remote.log.manager.thread.pool.size','remote.log.reader.max.pending.tasks','remote.log.reader.threads','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','rest.proxy.consumer.instance.timeout.ms','rest.proxy.consumer.instances.max','rest.proxy.consumer.instances.per.user.max','schema.registry.max.bytes','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable'])
+                  messageExpression: self.filter(k, !(['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.listener.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','barnabas.ssl.','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover','remote.log.metadata.','remote.log.storage.','rlmm.config.','rsm.config.','inter.broker.protocol.','log.message.format.','cleanup.policy','max.message.bytes','retention.','segment.','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.backup.position.topics','barnabas.bucket.checksum.enable','barnabas.bucket.kms.key.id','barnabas.bucket.orphan.grace.ms','barnabas.bucket.request.timeout.ms','barnabas.client.failover.enable','barnabas.log.durable.acks','barnabas.replica.fetch.interval.ms','barnabas.restore.deleted.topics','barnabas.restore.lost.objects','barnabas.restore.min.retention.ms','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','errors.deadletterqueue.auto.create.topics.enable','errors.deadletterqueue.topic.name.prefix','fetch.max.bytes','fetch.purgatory.purge.interval.requests','follower.fetch.last.tiered.offset.enable','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.assignors','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.rack.aware.assignment.tags','group.streams.session.timeout.ms','group.streams.topology.description.plugin.class','http.api.allowed.hosts','http.api.idle.timeout.ms','http.api.max.buffered.bytes','http.api.max.connections','http.api.max.request.bytes','http.api.transfer.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.remote.copy.lag.bytes','log.remote.copy.lag.ms','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.decompressed.message.bytes','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','remote.fetch.max.wait.ms','remote.list.offsets.request.timeout.ms','remote.log.index.file.cache.total.size.bytes','remote.log.manager.copier.thread.pool.size','remote.log.manager.copy.max.bytes.per.second','remote.log.manager.copy.quota.window.num','remote.log.manager.copy.quota.window.size.seconds','remote.log.manager.expiration.thread.pool.size','remote.log.manager.fetch.max.bytes.per.second','remote.log.manager.fetch.quota.window.num','remote.log.manager.fetch.quota.window.size.seconds','remote.log.manager.follower.thread.pool.size','remote.log.manager.task.interval.ms','remote.log.manager.thread.pool.size','remote.log.reader.max.pending.tasks','remote.log.reader.threads','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','rest.proxy.consumer.instance.timeout.ms','rest.proxy.consumer.instances.max','rest.proxy.consumer.instances.per.user.max','schema.registry.max.bytes','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable']))[0] + (' is not a broker config supported by this version:' + ' correct or remove the name')
+                  rule: self.all(k, ['advertised.','broker.id','broker.rack','controller.listener.names','controller.quorum.auto.join','controller.quorum.bootstrap.servers','controller.quorum.voters','cordoned.log.dirs','early.start.listeners','inter.broker.listener.','listener','log.dir','metadata.log.dir','node.id','process.roles','security.inter.broker.protocol','zookeeper.','allow.everyone.if.no.acl.found','authorizer.','super.users','principal.','ssl.principal.','sasl.','ssl.client.auth','barnabas.ssl.','ssl.allow.','ssl.endpoint.','ssl.key','ssl.trust','console.','rest.proxy.listener','schema.registry.listener','schema.registry.takeover','remote.log.metadata.','remote.log.storage.','rlmm.config.','rsm.config.','inter.broker.protocol.','log.message.format.','cleanup.policy','max.message.bytes','retention.','segment.','ssl.protocol','follower.replication.throttled.rate','leader.replication.throttled.rate','alter.config.policy.','client.quota.callback.','config.providers','create.topic.policy.','delegation.token.','kafka.metrics.reporters','metric.reporters','password.','replica.alter.log.dirs.','security.providers','ssl.engine.','ssl.provider','ssl.secure.'].exists(m, k.startsWith(m)) || k in ['add.partitions.to.txn.retry.backoff.max.ms','add.partitions.to.txn.retry.backoff.ms','alter.log.dirs.replication.quota.window.num','alter.log.dirs.replication.quota.window.size.seconds','auto.create.topics.enable','auto.leader.rebalance.enable','background.threads','barnabas.backup.position.topics','barnabas.bucket.checksum.enable','barnabas.bucket.kms.key.id','barnabas.bucket.orphan.grace.ms','barnabas.bucket.request.timeout.ms','barnabas.client.failover.enable','barnabas.log.durable.acks','barnabas.replica.fetch.interval.ms','barnabas.restore.deleted.topics','barnabas.restore.lost.objects','barnabas.restore.min.retention.ms','barnabas.telemetry.otlp.endpoint','broker.heartbeat.interval.ms','broker.session.timeout.ms','compression.gzip.level','compression.lz4.level','compression.type','compression.zstd.level','connection.failed.authentication.delay.ms','connections.max.idle.ms','connections.max.reauth.ms','controlled.shutdown.enable','controller.quorum.append.linger.ms','controller.quorum.election.backoff.max.ms','controller.quorum.election.timeout.ms','controller.quorum.fetch.max.bytes','controller.quorum.fetch.snapshot.max.bytes','controller.quorum.fetch.timeout.ms','controller.quorum.request.timeout.ms','controller.quorum.retry.backoff.ms','controller.quota.window.num','controller.quota.window.size.seconds','controller.socket.timeout.ms','default.replication.factor','delete.records.purgatory.purge.interval.requests','delete.topic.enable','errors.deadletterqueue.auto.create.topics.enable','errors.deadletterqueue.topic.name.prefix','fetch.max.bytes','fetch.purgatory.purge.interval.requests','follower.fetch.last.tiered.offset.enable','group.consumer.assignment.interval.ms','group.consumer.assignors','group.consumer.heartbeat.interval.ms','group.consumer.max.assignment.interval.ms','group.consumer.max.heartbeat.interval.ms','group.consumer.max.session.timeout.ms','group.consumer.max.size','group.consumer.migration.policy','group.consumer.min.assignment.interval.ms','group.consumer.min.heartbeat.interval.ms','group.consumer.min.session.timeout.ms','group.consumer.session.timeout.ms','group.coordinator.append.linger.ms','group.coordinator.background.threads','group.coordinator.cached.buffer.max.bytes','group.coordinator.rebalance.protocols','group.coordinator.threads','group.initial.rebalance.delay.ms','group.max.session.timeout.ms','group.max.size','group.min.session.timeout.ms','group.share.assignment.interval.ms','group.share.assignors','group.share.delivery.count.limit','group.share.heartbeat.interval.ms','group.share.max.assignment.interval.ms','group.share.max.delivery.count.limit','group.share.max.heartbeat.interval.ms','group.share.max.partition.max.record.locks','group.share.max.record.lock.duration.ms','group.share.max.session.timeout.ms','group.share.max.share.sessions','group.share.max.size','group.share.min.assignment.interval.ms','group.share.min.delivery.count.limit','group.share.min.heartbeat.interval.ms','group.share.min.partition.max.record.locks','group.share.min.record.lock.duration.ms','group.share.min.session.timeout.ms','group.share.partition.max.record.locks','group.share.record.lock.duration.ms','group.share.session.timeout.ms','group.streams.assignment.interval.ms','group.streams.assignors','group.streams.heartbeat.interval.ms','group.streams.initial.rebalance.delay.ms','group.streams.max.assignment.interval.ms','group.streams.max.heartbeat.interval.ms','group.streams.max.session.timeout.ms','group.streams.max.size','group.streams.max.standby.replicas','group.streams.min.assignment.interval.ms','group.streams.min.heartbeat.interval.ms','group.streams.min.session.timeout.ms','group.streams.num.standby.replicas','group.streams.rack.aware.assignment.tags','group.streams.session.timeout.ms','group.streams.topology.description.plugin.class','http.api.allowed.hosts','http.api.idle.timeout.ms','http.api.max.buffered.bytes','http.api.max.connections','http.api.max.request.bytes','http.api.transfer.timeout.ms','initial.broker.registration.timeout.ms','kafka.metrics.polling.interval.secs','leader.imbalance.check.interval.seconds','log.cleaner.backoff.ms','log.cleaner.dedupe.buffer.size','log.cleaner.delete.retention.ms','log.cleaner.enable','log.cleaner.io.buffer.load.factor','log.cleaner.io.buffer.size','log.cleaner.io.max.bytes.per.second','log.cleaner.max.compaction.lag.ms','log.cleaner.min.cleanable.ratio','log.cleaner.min.compaction.lag.ms','log.cleaner.threads','log.cleanup.policy','log.flush.interval.messages','log.flush.interval.ms','log.flush.offset.checkpoint.interval.ms','log.flush.scheduler.interval.ms','log.flush.start.offset.checkpoint.interval.ms','log.index.interval.bytes','log.index.size.max.bytes','log.local.retention.bytes','log.local.retention.ms','log.message.timestamp.after.max.ms','log.message.timestamp.before.max.ms','log.message.timestamp.type','log.preallocate','log.remote.copy.lag.bytes','log.remote.copy.lag.ms','log.retention.bytes','log.retention.check.interval.ms','log.retention.hours','log.retention.minutes','log.retention.ms','log.roll.hours','log.roll.jitter.hours','log.roll.jitter.ms','log.roll.ms','log.segment.bytes','log.segment.delete.delay.ms','max.connection.creation.rate','max.connections','max.connections.per.ip','max.connections.per.ip.overrides','max.decompressed.message.bytes','max.incremental.fetch.session.cache.slots','max.request.partition.size.limit','message.max.bytes','metadata.log.max.record.bytes.between.snapshots','metadata.log.max.snapshot.interval.ms','metadata.log.segment.bytes','metadata.log.segment.ms','metadata.max.idle.interval.ms','metadata.max.retention.bytes','metadata.max.retention.ms','metrics.num.samples','metrics.recording.level','metrics.sample.window.ms','min.insync.replicas','num.io.threads','num.network.threads','num.partitions','num.recovery.threads.per.data.dir','num.replica.alter.log.dirs.threads','num.replica.fetchers','offset.metadata.max.bytes','offsets.commit.timeout.ms','offsets.load.buffer.size','offsets.retention.check.interval.ms','offsets.retention.minutes','offsets.topic.compression.codec','offsets.topic.num.partitions','offsets.topic.replication.factor','offsets.topic.segment.bytes','producer.id.expiration.ms','producer.purgatory.purge.interval.requests','queued.max.request.bytes','queued.max.requests','quota.window.num','quota.window.size.seconds','remote.fetch.max.wait.ms','remote.list.offsets.request.timeout.ms','remote.log.index.file.cache.total.size.bytes','remote.log.manager.copier.thread.pool.size','remote.log.manager.copy.max.bytes.per.second','remote.log.manager.copy.quota.window.num','remote.log.manager.copy.quota.window.size.seconds','remote.log.manager.expiration.thread.pool.size','remote.log.manager.fetch.max.bytes.per.second','remote.log.manager.fetch.quota.window.num','remote.log.manager.fetch.quota.window.size.seconds','remote.log.manager.follower.thread.pool.size','remote.log.manager.task.interval.ms','remote.log.manager.thread.pool.size','remote.log.reader.max.pending.tasks','remote.log.reader.threads','replica.fetch.backoff.ms','replica.fetch.max.bytes','replica.fetch.min.bytes','replica.fetch.response.max.bytes','replica.fetch.wait.max.ms','replica.high.watermark.checkpoint.interval.ms','replica.lag.time.max.ms','replica.selector.class','replica.socket.receive.buffer.bytes','replica.socket.timeout.ms','replication.quota.window.num','replication.quota.window.size.seconds','request.timeout.ms','rest.proxy.consumer.instance.timeout.ms','rest.proxy.consumer.instances.max','rest.proxy.consumer.instances.per.user.max','schema.registry.max.bytes','share.coordinator.append.linger.ms','share.coordinator.cached.buffer.max.bytes','share.coordinator.load.buffer.size','share.coordinator.snapshot.update.records.per.snapshot','share.coordinator.state.topic.compression.codec','share.coordinator.state.topic.min.isr','share.coordinator.state.topic.num.partitions','share.coordinator.state.topic.replication.factor','share.coordinator.state.topic.segment.bytes','share.coordinator.threads','share.coordinator.write.timeout.ms','share.fetch.purgatory.purge.interval.requests','socket.connection.setup.timeout.max.ms','socket.connection.setup.timeout.ms','socket.listen.backlog.size','socket.receive.buffer.bytes','socket.request.max.bytes','socket.send.buffer.bytes','ssl.cipher.suites','ssl.enabled.protocols','telemetry.max.bytes','transaction.abort.timed.out.transaction.cleanup.interval.ms','transaction.max.timeout.ms','transaction.partition.verification.enable','transaction.remove.expired.transaction.cleanup.interval.ms','transaction.state.log.load.buffer.size','transaction.state.log.min.isr','transaction.state.log.num.partitions','transaction.state.log.replication.factor','transaction.state.log.segment.bytes','transaction.two.phase.commit.enable','transactional.id.expiration.ms','unclean.leader.election.enable'])
                 - message: 'a config must keep its default: no other value is supported'
                   messageExpression: ([[['group.share.assignors','simple'],['group.streams.assignors','sticky'],['max.connections.per.ip.overrides','']].filter(p, p[0] in self && !(self[p[0]] in [p[1]]))[0]].map(p, p[0] + (" must keep its default:" + " only '") + p[1] + "' is supported")[0])
                   rule: (![['group.share.assignors','simple'],['group.streams.assignors','sticky'],['max.connections.per.ip.overrides','']].exists(p, p[0] in self && !(self[p[0]] in [p[1]])))
@@ -272,6 +524,34 @@ spec:
                   rule: '!(''compression.type'' in self) || (self[''compression.type''] in [''uncompressed'',''zstd'',''lz4'',''snappy'',''gzip'',''producer''])'
                 - message: 'group.consumer.assignors must be one of: uniform,range | range,uniform | uniform | range'
                   rule: '!(''group.consumer.assignors'' in self) || (self[''group.consumer.assignors''] in [''uniform,range'',''range,uniform'',''uniform'',''range''])'
+              configs:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'configs is not supported here: use config'
+                  rule: 'false'
+              configuration:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'configuration is not supported here: use config'
+                  rule: 'false'
+              conifg:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'conifg is not supported here: use config'
+                  rule: 'false'
+              conig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'conig is not supported here: use config'
+                  rule: 'false'
               console:
                 description: Enables the web console at `<cluster>-bootstrap.<namespace>.svc:8083`. Users sign in, and see what their ACLs allow. A change restarts the brokers.
                 properties:
@@ -505,7 +785,7 @@ spec:
                           pattern: ^[-a-z0-9.]+$
                           type: string
                         clientCaSecretName:
-                          description: Name of a Secret in this namespace whose `ca.crt` is trusted for client certificates, in addition to the operator's CA. Requires type `tls`.
+                          description: Name of a Secret in this namespace whose `ca.crt` is trusted for client certificates, in addition to the operator's CA. Its optional `ca.crl` revokes certificates. Requires type `tls`.
                           maxLength: 253
                           pattern: ^[-a-z0-9.]+$
                           type: string
@@ -812,6 +1092,7 @@ spec:
                   - name
                   - port
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                   - message: listener names must consist of lower-case letters, digits and single '-', and start with a letter
                     rule: self.name.matches('^[a-z](-?[a-z0-9])*$')
@@ -853,6 +1134,8 @@ spec:
                     rule: '!has(self.type) || self.type != ''sni'' || !has(self.advertisedPort) || !string(self.advertisedPort).endsWith(''}'')'
                   - message: 'advertisedHost has a DNS label of more than 63 characters: shorten it'
                     rule: '!has(self.advertisedHost) || !self.advertisedHost.matches(''[^.]{64}'')'
+                  - message: 'has an unknown field: use only advertisedHost, advertisedPort, allowPlaintext, annotations, authentication, bootstrap, certificate, gateway, host, ingressClass, labels, loadBalancerClass, name, networkPolicy, port, tls, type'
+                    rule: 'size(dyn(self)) <= 2 + (has(dyn(self).advertisedHost) ? 1 : 0) + (has(dyn(self).advertisedPort) ? 1 : 0) + (has(dyn(self).allowPlaintext) ? 1 : 0) + (has(dyn(self).annotations) ? 1 : 0) + (has(dyn(self).auth) ? 1 : 0) + (has(dyn(self).authentication) ? 1 : 0) + (has(dyn(self).authentification) ? 1 : 0) + (has(dyn(self).authorization) ? 1 : 0) + (has(dyn(self).bootstrap) ? 1 : 0) + (has(dyn(self).certificate) ? 1 : 0) + (has(dyn(self).configuration) ? 1 : 0) + (has(dyn(self).gateway) ? 1 : 0) + (has(dyn(self).host) ? 1 : 0) + (has(dyn(self).ingressClass) ? 1 : 0) + (has(dyn(self).labels) ? 1 : 0) + (has(dyn(self).loadBalancerClass) ? 1 : 0) + (has(dyn(self).loadBalancerSourceRanges) ? 1 : 0) + (has(dyn(self).networkPolicies) ? 1 : 0) + (has(dyn(self).networkPolicy) ? 1 : 0) + (has(dyn(self).networkPolicyPeers) ? 1 : 0) + (has(dyn(self).sasl) ? 1 : 0) + (has(dyn(self).ssl) ? 1 : 0) + (has(dyn(self).tls) ? 1 : 0) + (has(dyn(self).type) ? 1 : 0)'
                 maxItems: 16
                 minItems: 1
                 type: array
@@ -948,12 +1231,110 @@ spec:
                 items:
                   description: A group of nodes that share roles, storage, resources and scheduling.
                   properties:
+                    Config:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'Config is not supported here: use config'
+                        rule: 'false'
+                    brokerConfig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'brokerConfig is not supported here: use config'
+                        rule: 'false'
+                    cnfig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'cnfig is not supported here: use config'
+                        rule: 'false'
+                    cnofig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'cnofig is not supported here: use config'
+                        rule: 'false'
+                    cofig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'cofig is not supported here: use config'
+                        rule: 'false'
+                    cofnig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'cofnig is not supported here: use config'
+                        rule: 'false'
+                    conf:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'conf is not supported here: use config'
+                        rule: 'false'
+                    confg:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'confg is not supported here: use config'
+                        rule: 'false'
+                    confgi:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'confgi is not supported here: use config'
+                        rule: 'false'
+                    confi:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'confi is not supported here: use config'
+                        rule: 'false'
                     config:
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                       description: Broker configs for this pool's nodes, which a change restarts. Retention, security and cluster-wide configs belong in `spec.config`.
                       maxProperties: 100
                       type: object
+                    configs:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'configs is not supported here: use config'
+                        rule: 'false'
+                    configuration:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'configuration is not supported here: use config'
+                        rule: 'false'
+                    conifg:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'conifg is not supported here: use config'
+                        rule: 'false'
+                    conig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'conig is not supported here: use config'
+                        rule: 'false'
                     firstNodeId:
                       default: 0
                       description: The node ID of the pool's first node. Further nodes are numbered consecutively. A node's ID is also its pod ordinal.
@@ -966,6 +1347,20 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                    ocnfig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'ocnfig is not supported here: use config'
+                        rule: 'false'
+                    onfig:
+                      description: 'Not supported: use config.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                      - message: 'onfig is not supported here: use config'
+                        rule: 'false'
                     rack:
                       description: Sets `broker.rack` for all nodes of the pool. By default, each rack comes from a label of the Kubernetes node; see `spec.rack`.
                       maxLength: 63
@@ -2214,6 +2609,20 @@ spec:
                   rule: self.exists(p, 'broker' in p.roles && p.replicas > 0)
                 - message: 'node pools have overlapping node IDs: give each pool its own range, for example with firstNodeId: 100'
                   rule: self.all(a, self.all(b, a.name == b.name || a.firstNodeId + a.replicas <= b.firstNodeId || b.firstNodeId + b.replicas <= a.firstNodeId))
+              ocnfig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'ocnfig is not supported here: use config'
+                  rule: 'false'
+              onfig:
+                description: 'Not supported: use config.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'onfig is not supported here: use config'
+                  rule: 'false'
               quotas:
                 description: 'Not supported: use defaultUserQuotas, or quotas of a KafkaUser.'
                 type: object
@@ -2246,6 +2655,10 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'has an unknown field: use only listener'
+                  rule: 'size(dyn(self)) <= 0 + (has(dyn(self).listener) ? 1 : 0)'
               restoreFrom:
                 description: Creates the cluster from another cluster's backup. Requires `tieredStorage`, whose endpoint and credentials apply unless this field has its own.
                 properties:
@@ -2355,6 +2768,10 @@ spec:
                     description: 'Allows changes to a `_schemas` topic that another registry has written, which is otherwise served read-only. Stop that registry first: two writers would assign duplicate IDs.'
                     type: boolean
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'has an unknown field: use only listener, takeover'
+                  rule: 'size(dyn(self)) <= 0 + (has(dyn(self).listener) ? 1 : 0) + (has(dyn(self).takeover) ? 1 : 0)'
               selfHealing:
                 description: Repairs that the operator performs only if enabled.
                 properties:
@@ -2465,6 +2882,10 @@ spec:
                         minimum: 0.0
                         type: integer
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-validations:
+                    - message: 'has an unknown field: use only dailyGenerations, deletedTopicRetentionHours, enabled, encryptionKeySecretName, generations, intervalSeconds, weeklyGenerations'
+                      rule: 'size(dyn(self)) <= 0 + (has(dyn(self).dailyGenerations) ? 1 : 0) + (has(dyn(self).deletedTopicRetentionHours) ? 1 : 0) + (has(dyn(self).enabled) ? 1 : 0) + (has(dyn(self).encryptionKeySecretName) ? 1 : 0) + (has(dyn(self).generations) ? 1 : 0) + (has(dyn(self).intervalSeconds) ? 1 : 0) + (has(dyn(self).weeklyGenerations) ? 1 : 0)'
                   caSecretName:
                     description: Name of a Secret in this namespace whose `ca.crt` has additional CAs for the endpoint.
                     maxLength: 253
@@ -2512,6 +2933,7 @@ spec:
                 required:
                 - url
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
                 - message: set account for an az:// url, and only for that
                   rule: self.url.startsWith('az:') == has(self.account)
@@ -2521,12 +2943,28 @@ spec:
                   rule: '!has(oldSelf.backup) || !has(oldSelf.backup.weeklyGenerations) || oldSelf.backup.weeklyGenerations == 0 || (has(self.backup) && has(self.backup.weeklyGenerations))'
                 - message: set either credentialsSecretName or workloadIdentity
                   rule: has(self.credentialsSecretName) != has(self.workloadIdentity)
+                - message: 'has an unknown field: use only account, backup, caSecretName, cacheSize, credentialsSecretName, endpoint, region, url, workloadIdentity'
+                  rule: 'size(dyn(self)) <= 1 + (has(dyn(self).account) ? 1 : 0) + (has(dyn(self).backup) ? 1 : 0) + (has(dyn(self).caSecretName) ? 1 : 0) + (has(dyn(self).cacheSize) ? 1 : 0) + (has(dyn(self).credentialsSecretName) ? 1 : 0) + (has(dyn(self).endpoint) ? 1 : 0) + (has(dyn(self).region) ? 1 : 0) + (has(dyn(self).workloadIdentity) ? 1 : 0)'
               tls:
                 description: 'Not supported: set tls: true on the listener.'
                 type: boolean
                 x-kubernetes-validations:
                 - message: 'tls is not supported here: set tls: true on the listener'
                   rule: self == false
+              uathorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'uathorization is not supported here: use authorization'
+                  rule: 'false'
+              uthorization:
+                description: 'Not supported: use authorization.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                x-kubernetes-validations:
+                - message: 'uthorization is not supported here: use authorization'
+                  rule: 'false'
             required:
             - listeners
             - nodePools

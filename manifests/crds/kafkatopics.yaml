@@ -220,6 +220,7 @@ spec:
             required:
             - clusterRef
             type: object
+            x-kubernetes-preserve-unknown-fields: true
             x-kubernetes-validations:
             - message: 'min.insync.replicas is greater than replicas, which would block producers: lower it, or raise replicas'
               rule: '!has(self.replicas) || !has(self.config) || !(''min.insync.replicas'' in self.config) || int(self.config[''min.insync.replicas'']) <= self.replicas'
@@ -227,6 +228,8 @@ spec:
               rule: '!has(self.placement) || (has(self.partitions) && has(self.replicas))'
             - message: 'min.compaction.lag.ms is greater than max.compaction.lag.ms: lower it'
               rule: '!has(self.config) || !(''min.compaction.lag.ms'' in self.config) || !(''max.compaction.lag.ms'' in self.config) || int(self.config[''min.compaction.lag.ms'']) <= int(self.config[''max.compaction.lag.ms''])'
+            - message: 'has an unknown field: use only clusterRef, config, deletionPolicy, partitions, placement, replicas, topicName'
+              rule: 'size(dyn(self)) <= 1 + (has(dyn(self).config) ? 1 : 0) + (has(dyn(self).deletionPolicy) ? 1 : 0) + (has(dyn(self).partitions) ? 1 : 0) + (has(dyn(self).placement) ? 1 : 0) + (has(dyn(self).replicas) ? 1 : 0) + (has(dyn(self).topicName) ? 1 : 0)'
           status:
             default:
               conditions:

@@ -143,6 +143,7 @@ spec:
                       required:
                       - type
                       type: object
+                      x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
                       - message: name is required for every resource type except Cluster, which takes no name
                         rule: has(self.name) != (self.type == 'Cluster')
@@ -150,6 +151,8 @@ spec:
                         rule: self.type != 'Cluster' || !has(self.pattern) || self.pattern == 'Literal'
                       - message: 'patternType is Strimzi''s field: replace it with pattern: Prefixed or pattern: Literal'
                         rule: '!has(self.patternType) || self.patternType == (has(self.pattern) && self.pattern == ''Prefixed'' ? ''prefix'' : ''literal'')'
+                      - message: 'has an unknown field: use only name, pattern, type'
+                        rule: 'size(dyn(self)) <= 1 + (has(dyn(self).name) ? 1 : 0) + (has(dyn(self).pattern) ? 1 : 0) + (has(dyn(self).patternType) ? 1 : 0)'
                     topics:
                       description: The topics that the ACL applies to. A trailing `*` marks a prefix.
                       items:
@@ -183,6 +186,7 @@ spec:
                   required:
                   - operations
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                   - message: 'an ACL must specify a resource: set topics, groups, transactionalIds or resource'
                     rule: has(self.topics) || has(self.groups) || has(self.transactionalIds) || has(self.resource)
@@ -196,6 +200,8 @@ spec:
                     rule: '!has(self.resource) || self.resource.type != ''Cluster'' || self.operations.all(o, o in [''All'', ''Create'', ''Alter'', ''Describe'', ''DescribeConfigs'', ''AlterConfigs'', ''IdempotentWrite''])'
                   - message: 'type is Strimzi''s field: replace it with permission: Deny or permission: Allow'
                     rule: '!has(self.type) || self.type in [''allow'', ''Allow''] || (self.type in [''deny'', ''Deny''] && has(self.permission) && self.permission == ''Deny'')'
+                  - message: 'has an unknown field: use only groups, host, operations, permission, resource, topics, transactionalIds'
+                    rule: 'size(dyn(self)) <= 1 + (has(dyn(self).groups) ? 1 : 0) + (has(dyn(self).host) ? 1 : 0) + (has(dyn(self).permission) ? 1 : 0) + (has(dyn(self).resource) ? 1 : 0) + (has(dyn(self).topics) ? 1 : 0) + (has(dyn(self).transactionalIds) ? 1 : 0) + (has(dyn(self).type) ? 1 : 0)'
                 maxItems: 64
                 type: array
               authentication:
@@ -274,6 +280,7 @@ spec:
                 required:
                 - type
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
                 - message: 'passwordFrom requires SCRAM authentication: remove it, or set type: scram-sha-512'
                   rule: '!has(self.passwordFrom) || self.type.startsWith(''scram-'')'
@@ -287,6 +294,8 @@ spec:
                   rule: '!has(self.serviceAccounts) || self.type == ''service-account'''
                 - message: 'provider is required for types oauth and oauth-group and not allowed otherwise: it must equal authentication.oauth.provider of a listener'
                   rule: has(self.provider) == self.type.startsWith('oauth')
+                - message: 'has an unknown field: use only passwordFrom, provider, rotation, serviceAccounts, type'
+                  rule: 'size(dyn(self)) <= 1 + (has(dyn(self).passwordFrom) ? 1 : 0) + (has(dyn(self).provider) ? 1 : 0) + (has(dyn(self).rotation) ? 1 : 0) + (has(dyn(self).serviceAccounts) ? 1 : 0)'
               clusterRef:
                 description: The KafkaCluster that the user belongs to. Immutable.
                 properties:
@@ -410,6 +419,7 @@ spec:
             - authentication
             - clusterRef
             type: object
+            x-kubernetes-preserve-unknown-fields: true
             x-kubernetes-validations:
             - message: 'userName must consist of letters, digits, ''.'', ''_'' and ''-'': a certificate subject such as CN=app,O=Example is allowed only with authentication tls-external'
               rule: '!has(self.userName) || self.authentication.type in [''tls-external'', ''oauth'', ''oauth-group''] || self.userName.matches(''^[a-zA-Z0-9._-]+$'') || self.authentication.type == ''tls'' && !has(self.clusterRef.__namespace__) && self.userName.matches(''^CN=[a-zA-Z0-9._-]+$'')'
@@ -427,6 +437,8 @@ spec:
               rule: '!has(self.authentication.serviceAccounts) || !has(self.userName)'
             - message: 'a KafkaUser can have at most 1000 ACLs, one for each name, operation and ServiceAccount: use prefixes such as orders-*'
               rule: '!has(self.acls) || self.acls.map(a, size(a.operations) * ((has(a.topics) ? size(a.topics) : 0) + (has(a.groups) ? size(a.groups) : 0) + (has(a.transactionalIds) ? size(a.transactionalIds) : 0) + (has(a.resource) ? 1 : 0))).sum() * (has(self.authentication.serviceAccounts) ? size(self.authentication.serviceAccounts) : 1) <= 1000'
+            - message: 'has an unknown field: use only acls, authentication, clusterRef, groupConfigs, quotas, secretTemplate, userName'
+              rule: 'size(dyn(self)) <= 2 + (has(dyn(self).acls) ? 1 : 0) + (has(dyn(self).groupConfigs) ? 1 : 0) + (has(dyn(self).quotas) ? 1 : 0) + (has(dyn(self).secretTemplate) ? 1 : 0) + (has(dyn(self).userName) ? 1 : 0)'
           status:
             default:
               conditions:

@@ -2,7 +2,9 @@
 //!
 //! Helm and other clients without strict field validation let the API server prune unknown fields.
 //! Pruning one of these Strimzi fields or common misspellings would leave a listener more open than
-//! its manifest suggests. Declared fields are validated instead of pruned.
+//! its manifest suggests, or reset the retention. Declared fields are validated instead of pruned.
+
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
@@ -17,14 +19,14 @@ enum FieldType {
 }
 
 /// Name, type, and what to do instead.
-type Field = (&'static str, FieldType, &'static str);
+type Field<'a> = (&'a str, FieldType, &'a str);
 
 const USE_TLS: &str = "set tls: true on the listener";
 const USE_AUTHENTICATION: &str = "set tls: true and authentication on the listener";
 const USE_ACLS: &str = "the acls of KafkaUsers apply on every listener with authentication";
 const USE_NETWORK_POLICY: &str = "list namespaces and IP ranges in networkPolicy of the listener";
 
-const SPEC_FIELDS: &[Field] = &[
+const SPEC_FIELDS: &[Field<'_>] = &[
     ("authentication", FieldType::Object, USE_AUTHENTICATION),
     ("kafka", FieldType::Object, "convert Strimzi resources with barnabas import-strimzi"),
     ("networkPolicyPeers", FieldType::Objects, USE_NETWORK_POLICY),
@@ -32,7 +34,7 @@ const SPEC_FIELDS: &[Field] = &[
     ("tls", FieldType::Boolean, USE_TLS),
 ];
 
-const LISTENER_FIELDS: &[Field] = &[
+const LISTENER_FIELDS: &[Field<'_>] = &[
     ("auth", FieldType::Object, USE_AUTHENTICATION),
     ("authentification", FieldType::Object, USE_AUTHENTICATION),
     ("authorization", FieldType::Object, USE_ACLS),
@@ -53,9 +55,31 @@ pub(crate) fn declare_rejected_fields(schema: &mut Value) {
     let spec = &mut schema["properties"]["spec"];
     declare(spec, SPEC_FIELDS);
     declare(&mut spec["properties"]["listeners"]["items"], LISTENER_FIELDS);
+    let configs = ["brokerConfig", "conf", "configuration"];
+    declare_near_misses(spec, "authorization", &["authorisation"]);
+    declare_near_misses(spec, "config", &configs);
+    declare_near_misses(&mut spec["properties"]["nodePools"]["items"], "config", &configs);
 }
 
-fn declare(object: &mut Value, fields: &[Field]) {
+/// Rejects `synonyms` of the object field `name`, its plural, its capitalized form, and the name
+/// with one letter omitted or two adjacent letters swapped.
+fn declare_near_misses(object: &mut Value, name: &str, synonyms: &[&str]) {
+    let mut misses: BTreeSet<String> = synonyms.iter().map(|&it| it.to_owned()).collect();
+    misses.extend([format!("{name}s"), name[..1].to_uppercase() + &name[1..]]);
+    for at in 0..name.len() {
+        let (before, letter, after) = (&name[..at], &name[at..=at], &name[at + 1..]);
+        misses.insert(format!("{before}{after}"));
+        if let Some((next, rest)) = after.split_at_checked(1) {
+            misses.insert(format!("{before}{next}{letter}{rest}"));
+        }
+    }
+    let advice = format!("use {name}");
+    for miss in &misses {
+        declare(object, &[(miss, FieldType::Object, &advice)]);
+    }
+}
+
+fn declare(object: &mut Value, fields: &[Field<'_>]) {
     // With strict validation, unknown fields inside would be reported instead of the rule.
     let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     for (name, field_type, advice) in fields {

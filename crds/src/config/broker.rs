@@ -49,7 +49,7 @@ pub const REJECTED: &[(&[&str], &str)] = &[
         "is set by the operator for each listener: use authentication of the listener",
     ),
     (
-        &["ssl.allow.", "ssl.endpoint.", "ssl.key", "ssl.trust"],
+        &["barnabas.ssl.", "ssl.allow.", "ssl.endpoint.", "ssl.key", "ssl.trust"],
         "is managed by the operator: use certificate or authentication.clientCaSecretName of the \
          listener",
     ),

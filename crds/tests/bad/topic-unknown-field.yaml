@@ -1,4 +1,4 @@
-# rejected: partition
+# rejected: has an unknown field: use only clusterRef, config, deletionPolicy, partitions
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic
 metadata: {name: orders}

@@ -39,13 +39,33 @@ fn rejects_misspelled_listener_security_fields() {
         (json!({"tsl": true, "authentication": scram}), "authentication needs tls: true"),
         (json!({"authorization": {"type": "simple"}}), "the acls of KafkaUsers"),
         (json!({"ssl": true}), "set tls: true"),
+        (json!({"tls": true, "authenticaton": scram}), "unknown field: use only advertisedHost"),
+        (json!({"networkpolicy": ["shop"]}), "unknown field"),
+        (json!({"TLS": true}), "unknown field"),
         (json!({"ssl": {"enabled": true}}), "must be of type"),
     ];
     for (fields, expected) in cases {
         let errors = rejections("/spec/listeners/0", &fields);
         assert!(errors.contains(expected), "{fields}: {errors}");
     }
-    assert_eq!(rejections("/spec/listeners/0", &json!({"comment": "is pruned"})), "");
+}
+
+#[test]
+fn rejects_misspelled_retention() {
+    for pointer in ["/spec", "/spec/nodePools/0"] {
+        let with = |name: &str| rejections(pointer, &json!({name: {"log.retention.ms": -1}}));
+        assert_eq!(with("config"), "");
+        for name in ["configs", "Config", "confg", "onfig", "confi", "cofnig", "configuration"] {
+            assert!(with(name).contains("use config"), "{pointer} {name}");
+        }
+    }
+    let with = |name: &str, backup: Value| {
+        let bucket = json!({"url": "s3://kafka/events", "region": "eu-west-1", name: backup});
+        rejections("/spec", &json!({"tieredStorage": bucket}))
+    };
+    assert!(!with("backup", json!({"generations": 288})).contains("unknown field"));
+    assert!(with("backups", json!({"generations": 288})).contains("unknown field"));
+    assert!(with("backup", json!({"generation": 288})).contains("unknown field"));
 }
 
 #[test]
@@ -53,6 +73,9 @@ fn rejects_misplaced_access_control_fields() {
     let cases = [
         (json!({"authorization": {"type": "simple"}}), "the acls of KafkaUsers"),
         (json!({"authentication": {"type": "tls"}}), "and authentication on the listener"),
+        (json!({"authorizaton": {"type": "simple"}}), "use authorization"),
+        (json!({"restProxy": {"listeners": "clients"}}), "unknown field"),
+        (json!({"schemaRegistry": {"listner": "clients"}}), "unknown field"),
         (json!({"tls": true}), "set tls: true on the listener"),
         (json!({"kafka": {"authorization": {"type": "simple"}}}), "import-strimzi"),
         (json!({"networkPolicyPeers": [{"podSelector": {}}]}), "in networkPolicy of the listener"),

@@ -30,16 +30,19 @@ spec:
   quotas: {producerByteRate: 100, consumerByteRate: 200}
 ";
 
-/// The `status.effectiveGrant` of a manifest, or why the API server rejects it.
-fn install(manifest: &str) -> Result<Value, String> {
+/// A manifest as the API server stores it, or why it is rejected.
+fn store(manifest: &str) -> Result<Value, String> {
     let mut object = documents(manifest).remove(0);
     object["apiVersion"] = json!("kafka.barnabas.dev/v1alpha1");
     object["metadata"] = json!({"name": "shop"});
     let stored = support::pruned(&object);
     let admission_errors = support::admission_errors(&stored, None);
-    if !admission_errors.is_empty() {
-        return Err(admission_errors.join("\n"));
-    }
+    if admission_errors.is_empty() { Ok(stored) } else { Err(admission_errors.join("\n")) }
+}
+
+/// The `status.effectiveGrant` of a manifest, or why the API server rejects it.
+fn install(manifest: &str) -> Result<Value, String> {
+    let stored = store(manifest)?;
     Ok(if stored["kind"] == "KafkaTenant" {
         json!(serde_json::from_value::<KafkaTenant>(stored).unwrap().spec.effective_grant())
     } else {
@@ -106,6 +109,13 @@ fn rejects_misspelled_and_strimzi_fields() {
         (USER, "permission: Deny", "type: deny, permission: Allow", "permission: Deny"),
         (USER, "permission: Deny", "permission: deny", "permission"),
         (USER, "pattern: Prefixed", "patternType: prefix", "pattern: Prefixed"),
+        (USER, "permission:", "effect:", "unknown field: use only groups, host, operations, perm"),
+        (USER, "permission:", "permissions:", "unknown field"),
+        (USER, "pattern:", "patern:", "unknown field"),
+        (USER, "host:", "hosts:", "unknown field"),
+        (USER, "acls:", "acl:", "unknown field"),
+        (USER, "quotas:", "quota:", "unknown field"),
+        (USER, "sha-512}", "sha-512, revoked: 1}", "unknown field"),
     ] {
         let error = install_with(manifest, right, wrong).expect_err(wrong);
         assert!(error.contains(expected), "{wrong}: {error}");
@@ -113,21 +123,30 @@ fn rejects_misspelled_and_strimzi_fields() {
 }
 
 #[test]
+fn rejects_misspelled_retention_and_connect_access() {
+    let link = "topics: ['*'], source: {bootstrapServers: 'old:9092'}, topicConfig";
+    for (kind, field, value) in [
+        ("KafkaTopic", "config", "{retention.ms: -1}"),
+        ("KafkaClusterLink", link, "{retention.ms: -1}"),
+        ("KafkaConnect", "access", "{topics: [orders]}"),
+    ] {
+        let with = |fields: &str| {
+            store(&format!("kind: {kind}\nspec: {{clusterRef: {{name: events}}, {fields}}}"))
+        };
+        with(&format!("{field}: {value}")).unwrap();
+        let error = with(&format!("{field}s: {value}")).unwrap_err();
+        assert!(error.contains("unknown field"), "{kind}: {error}");
+    }
+}
+
+#[test]
 fn effective_grant_reflects_pruned_fields() {
-    let allows = "Allow All from any host on every Topic with the prefix hr.";
-    let exact = "Deny All from any host on the Topic named exactly hr.";
     for (manifest, right, wrong, pointer, expected) in [
         (TENANT, "limits:", "limit:", "/limits/partitions", "unlimited"),
         (TENANT, "limits:", "quotas:", "/limits/storageBytes", "unlimited"),
         (TENANT, "partitions: 10", "partitions: null", "/limits/partitions", "unlimited"),
         (TENANT, "topicConfigs:", "topicConfig:", "/topicConfigs", "all"),
         (TENANT, "groupPrefixes:", "groupPrefix:", "/groupPrefixes/0", "public."),
-        (USER, "permission:", "permissions:", "/acls/1", allows),
-        (USER, "permission:", "permissionType:", "/acls/1", allows),
-        (USER, "permission: Deny", "type: allow", "/acls/1", allows),
-        (USER, "pattern:", "patern:", "/acls/1", exact),
-        (USER, "host:", "hosts:", "/acls/0", "Allow Read from any host on topics orders"),
-        (USER, "quotas:", "quota:", "/quotas/consumerByteRate", "unlimited"),
         (USER, "producerByteRate:", "producer_byte_rate:", "/quotas/producerByteRate", "unlimited"),
     ] {
         let grant = install_with(manifest, right, wrong).expect(wrong);

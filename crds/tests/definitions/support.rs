@@ -12,10 +12,11 @@ use serde_json::Value;
 static SCHEMAS: LazyLock<BTreeMap<String, (Value, CompiledSchema)>> = LazyLock::new(|| {
     let schemas = barnabas_crds::definitions().into_iter().map(|crd| {
         let schema = crd.spec.versions[0].schema.as_ref().unwrap();
-        // This CEL implementation lacks `type()`, and binds an absent `oldSelf` to null.
+        // This CEL implementation lacks `type()` and `dyn()`, and an absent `oldSelf` is null.
         let schema = serde_json::to_string(&schema.open_api_v3_schema)
             .unwrap()
             .replace("oldSelf.hasValue()", "oldSelf != null")
+            .replace("dyn(self)", "self")
             .replace("oldSelf.value()", "oldSelf")
             .replace("type(self) in [int]", "string(self) != self")
             .replace("type(self[k]) in [int]", "string(self[k]) != self[k]")

@@ -22,11 +22,15 @@ const STATUS_RULES: [&str; 5] = [
     "topic-partitions-decreased.yaml",
 ];
 
-/// Manifests that would grant more if the API server dropped their unknown field, as it does for
-/// Helm.
-const WIDER_IF_PRUNED: [&str; 4] = [
+/// Manifests that would grant more or keep less if the API server dropped their unknown field, as
+/// it does for Helm.
+const WIDER_IF_PRUNED: [&str; 8] = [
+    "broker-config-misspelled.yaml",
+    "listener-authentication-misspelled.yaml",
     "tenant-limit-misspelled.yaml",
     "tenant-selector-misspelled.yaml",
+    "topic-unknown-field.yaml",
+    "user-acl-effect-deny.yaml",
     "user-acl-pattern-type-prefix.yaml",
     "user-acl-type-deny.yaml",
 ];

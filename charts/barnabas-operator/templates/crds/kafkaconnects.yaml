@@ -1424,9 +1424,12 @@ spec:
             required:
             - clusterRef
             type: object
+            x-kubernetes-preserve-unknown-fields: true
             x-kubernetes-validations:
             - message: 'storage cannot change: connectors would lose their offsets. Restore it, or create another KafkaConnect'
               rule: has(self.storage) == has(oldSelf.storage) && (!has(self.storage) || self.storage == oldSelf.storage)
+            - message: 'has an unknown field: use only access, clusterRef, config, image, imagePullPolicy, imagePullSecrets, jvmOptions, logLevel, metrics, pluginMount, plugins, quotas, replicas, resources, secrets, serviceAccountAnnotations, storage, template'
+              rule: 'size(dyn(self)) <= 1 + (has(dyn(self).access) ? 1 : 0) + (has(dyn(self).config) ? 1 : 0) + (has(dyn(self).image) ? 1 : 0) + (has(dyn(self).imagePullPolicy) ? 1 : 0) + (has(dyn(self).imagePullSecrets) ? 1 : 0) + (has(dyn(self).jvmOptions) ? 1 : 0) + (has(dyn(self).logLevel) ? 1 : 0) + (has(dyn(self).metrics) ? 1 : 0) + (has(dyn(self).pluginMount) ? 1 : 0) + (has(dyn(self).plugins) ? 1 : 0) + (has(dyn(self).quotas) ? 1 : 0) + (has(dyn(self).replicas) ? 1 : 0) + (has(dyn(self).resources) ? 1 : 0) + (has(dyn(self).secrets) ? 1 : 0) + (has(dyn(self).serviceAccountAnnotations) ? 1 : 0) + (has(dyn(self).storage) ? 1 : 0) + (has(dyn(self).template) ? 1 : 0)'
           status:
             default:
               conditions:

@@ -23,7 +23,8 @@ pub struct ListenerAuthentication {
     pub type_: ListenerAuthenticationType,
 
     /// Name of a Secret in this namespace whose `ca.crt` is trusted for client certificates, in
-    /// addition to the operator's CA. Requires type `tls`.
+    /// addition to the operator's CA. Its optional `ca.crl` revokes certificates. Requires type
+    /// `tls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub client_ca_secret_name: Option<String>,
