@@ -31,6 +31,7 @@ pub(super) async fn check_and_admit(
             Ok((admitted, holds)) => {
                 (state.holds, state.remembered.admitted) = (holds, Some(admitted.recorded.clone()));
                 state.has_stale_certificates = checks.certificates.is_some_and(|it| it.is_stale);
+                state.has_crl = context.certificates.expires(&key_of(resource)).has_crl;
                 return Ok(admitted);
             }
             Err(pending) => pending,

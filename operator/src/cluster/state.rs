@@ -41,6 +41,8 @@ pub(crate) struct ClusterState {
     pub bucket: bucket::BucketReports,
     /// Whether the nodes' certificate Secret could not be updated.
     pub has_stale_certificates: bool,
+    /// Whether a listener has a CRL.
+    pub has_crl: bool,
     /// How long all broker queries have been failing.
     pub unresponsive_for: Duration,
     /// Topics known to forbid unclean elections.

@@ -3,6 +3,8 @@
 use barnabas_client::cluster::{ConfigQuery, config_operation};
 use barnabas_metadata::config::ConfigSource;
 use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::reserved::REVOCATIONS_RESOURCE;
+use barnabas_wire::ErrorCode;
 
 use super::admin::{ConfigChange, Configs, operations};
 use super::{Admin, ApiError, Error};
@@ -19,6 +21,17 @@ impl Admin {
     /// Returns a broker's own dynamic configs among `names`. Other brokers reject the request.
     pub(crate) async fn overrides(&self, broker: i32, names: &[&str]) -> Result<Configs, Error> {
         self.broker_configs(broker.to_string(), ConfigSource::DynamicBroker, names).await
+    }
+
+    /// Whether a broker enforces CRLs, which came in one release with revocations. The client must
+    /// be connected to that broker.
+    pub(crate) async fn enforces_crls(&self, broker: i32) -> Result<bool, Error> {
+        let (broker, any_user) = (broker.to_string(), ["ANONYMOUS".to_owned()]);
+        let entries = self.client.describe_entries(REVOCATIONS_RESOURCE, &broker, &any_user);
+        match Box::pin(entries).await.map_err(Error::of_request) {
+            Err(Error::Rejected(ErrorCode::INVALID_REQUEST)) => Ok(false),
+            other => other.map(|_| true),
+        }
     }
 
     async fn broker_configs(

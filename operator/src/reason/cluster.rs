@@ -60,9 +60,9 @@ reasons! {
             "The cluster's CA Secret was edited and cannot be parsed.",
             "Restore the Secret, or delete it to [replace the CAs](../security/tls.md).";
         CertificateUnusable, ClientSecretMissing:
-            "A Secret with your certificate, CA or OIDC client secret is missing or invalid. The \
-             brokers keep what they have.",
-            "Fix the Secret as the message describes.";
+            "A Secret with your certificate, CA, CRL or OIDC client secret is missing or invalid, \
+             and the brokers keep what they have. Or the brokers are too old for a CRL.",
+            "Follow the message.";
         InvalidResource, InvalidConsole, InvalidAddress, NoBrokers, NoCipherSuite,
         UnsupportedControllers, ConfigRejected, InvalidMaintenanceWindow, MetadataVersionUnknown:
             "The spec has a value that the operator cannot apply.",

@@ -24,14 +24,14 @@ use tokio::time::Instant;
 
 use self::hosts::all_hosts;
 use self::secrets::{
-    REPLACE, SecretData, ca_metadata, lossy_secret_data, read, secret_data, write,
+    REPLACE, SecretData, ca_metadata, lossy_secret_data, read, read_cas, secret_data, write,
 };
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::plan::admission::secrets::find as find_missing;
 use crate::cluster::plan::node_tls::NodeTls;
 use crate::cluster::resources::custom_certificates::{
-    self, CertificateError, CustomTls, IssuerCa, OperatorTls,
+    self, CRL, CertificateError, CustomTls, IssuerCa, OperatorTls,
 };
 use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, console, metadata};
 use crate::cluster::retry::is_final;
@@ -70,6 +70,8 @@ pub(crate) struct Expiry {
     pub cas: CaExpiries,
     /// Notice that clients must trust a new CA before it starts signing broker certificates.
     pub ca_rollover: Option<String>,
+    /// Whether a listener has a CRL.
+    pub has_crl: bool,
     /// Warning about certificates that are overdue for replacement.
     warning: Option<String>,
     /// Warning that a public certificate's `ca.crt` does not verify it.
@@ -281,6 +283,7 @@ impl Expiry {
             listeners,
             cas: ca_sets.collect(),
             ca_rollover: ca_rollover_notice(spec, &trust.nodes, now),
+            has_crl: custom_certificates::has_crl(listener_data),
             warning,
             unrelated_ca: None,
         }
@@ -347,7 +350,7 @@ async fn reconcile_cas(
     now: i64,
 ) -> Result<Result<ClusterTrust, Conflict>, Error> {
     let name = spec.ca_secret();
-    let found = match read(client, spec, &name).await? {
+    let found = match read_cas(client, spec).await? {
         Ok(found) => found,
         Err(conflict) => return Ok(Err(conflict)),
     };
@@ -482,10 +485,12 @@ async fn load_user_provided(
         }
         let authentication = listener.authentication.as_ref();
         if let Some(secret) = authentication.and_then(|it| it.authority.as_ref()) {
-            let found = api.get_opt(secret).await?.map(lossy_secret_data);
-            let custom = custom_certificates::trust(found.as_ref());
-            let custom = custom.map_err(|why| conflict("client CA", secret, why));
-            all.trusted.insert(name.clone(), ok_or_record(custom, &mut unusable));
+            let mut found = api.get_opt(secret).await?;
+            let crls = found.as_mut().and_then(|it| it.data.as_mut()?.remove(CRL)).map(|it| it.0);
+            let found = found.map(lossy_secret_data);
+            if let Err(why) = all.add_client_cas(name, found.as_ref(), crls.as_deref()) {
+                unusable.get_or_insert_with(|| conflict("client CA", secret, why));
+            }
         }
         if let Some(secret) = listener.oauth().and_then(|it| it.ca_secret_name.clone()) {
             let found = api.get_opt(&secret).await?.map(lossy_secret_data);

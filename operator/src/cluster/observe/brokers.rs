@@ -1,10 +1,12 @@
 //! Queries the brokers for the cluster's state. Makes no decisions.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use barnabas_crds::config::dynamic;
 use barnabas_metadata::config::LOG_DURABLE_ACKS;
+use futures::future::join_all;
 use tokio::time::timeout;
 
 use crate::cluster::plan::admission::Admitted;
@@ -41,9 +43,21 @@ pub(crate) async fn query_brokers(admin: &Admin, spec: &Admitted, state: &mut Cl
         query_inherited_quotas(admin, spec, live).await;
         query_durability_default(admin, spec, live).await;
         let observed = &state.observed;
+        if state.has_crl {
+            live.ignoring_crls = ignoring_crls(admin, observed.broker_addresses(spec)).await;
+        }
         live.unregistered_controllers =
             admin.unregistered_controllers(|id| observed.has_pod_of(id));
     }
+}
+
+/// Returns the brokers that respond, and do not enforce CRLs.
+async fn ignoring_crls(admin: &Admin, brokers: BTreeMap<i32, SocketAddr>) -> BTreeSet<i32> {
+    let queries = brokers.into_iter().map(|(id, address)| async move {
+        let enforces = timeout(QUERY_TIMEOUT, admin.for_broker(address).enforces_crls(id)).await;
+        matches!(enforces, Ok(Ok(false))).then_some(id)
+    });
+    join_all(queries).await.into_iter().flatten().collect()
 }
 
 /// Finds the default quotas that apply to the nodes and the operator. The next reconciliation
@@ -174,5 +188,6 @@ async fn query(
         quorum,
         unregistered_controllers: BTreeSet::new(),
         accepts_durability_default: false,
+        ignoring_crls: BTreeSet::new(),
     })
 }

@@ -22,6 +22,10 @@ use crate::pki::{self, CaSet, CertificateSummary, ChainError, ParentCa, ParentCa
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
 const CA_CERTIFICATE: &str = "ca.crt";
+/// The optional key with the CRLs of client CAs.
+pub(crate) const CRL: &str = "ca.crl";
+/// The share of the node Secret's 1 MiB for the CRLs of all listeners, in PEM.
+const CRL_BYTES_MAX: usize = 512 << 10;
 /// Key suffixes in the node Secret for a listener's keystore and its CA certificates.
 const KEYSTORE_SUFFIX: &str = ".pem";
 const CA_SUFFIX: &str = ".crt";
@@ -45,6 +49,9 @@ pub(crate) enum CertificateError {
     /// A value cannot be parsed.
     #[error("has a malformed {0}: correct it")]
     Malformed(&'static str),
+    /// The CRLs are invalid or too large.
+    #[error("has a ca.crl that {0}: correct it")]
+    Crl(String),
     /// The private key is encrypted or does not match the certificate.
     #[error("has a tls.key that does not match its tls.crt, or is encrypted: correct it")]
     KeyMismatch,
@@ -81,8 +88,10 @@ pub(crate) struct CustomCertificate {
 pub(crate) struct CustomTls {
     /// Server certificates.
     pub served: BTreeMap<String, Option<CustomCertificate>>,
-    /// Client CAs.
+    /// Client CAs, after their CRLs.
     pub trusted: BTreeMap<String, Option<String>>,
+    /// Client CAs whose Secret is unusable only because of its CRLs.
+    pub without_crls: BTreeMap<String, String>,
     /// CAs of OAuth issuers.
     pub issuers: BTreeMap<String, IssuerCa>,
     /// The console's OIDC client secret.
@@ -105,6 +114,35 @@ impl IssuerCa {
 }
 
 impl CustomTls {
+    /// Adds a listener's client CAs, with the content of `ca.crl` if their Secret has that key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the Secret is unusable, which is recorded too.
+    pub(crate) fn add_client_cas(
+        &mut self,
+        listener: &str,
+        secret_data: Option<&SecretData>,
+        crls: Option<&[u8]>,
+    ) -> Result<(), CertificateError> {
+        self.trusted.insert(listener.to_owned(), None);
+        let cas = trust(secret_data)?;
+        let used: usize = self.trusted.values().flatten().map(String::len).sum();
+        let embed = |file| {
+            let text = barnabas_tls::embed_crls(file, &certificates(&cas).unwrap_or_default())?;
+            let too_large = || "exceeds the 512 KiB for the CRLs of all listeners, in PEM".into();
+            if used + text.len() <= CRL_BYTES_MAX { Ok(text) } else { Err(too_large()) }
+        };
+        match crls.map_or_else(|| Ok(String::new()), embed) {
+            Ok(crls) => self.trusted.insert(listener.to_owned(), Some(crls + &cas)),
+            Err(why) => {
+                self.without_crls.insert(listener.to_owned(), cas);
+                return Err(CertificateError::Crl(why));
+            }
+        };
+        Ok(())
+    }
+
     /// Returns the listener, Secret and error of each unusable issuer CA that `entries` lacks.
     #[must_use]
     pub(crate) fn missing_issuer_cas(
@@ -333,7 +371,13 @@ pub(crate) fn listener_entries(
     }
     for (listener, provided) in &all.trusted {
         let file = truststore_file(listener);
-        let new = provided.as_ref().map(|cas| format!("{}{cas}", defaults.trusted));
+        // A broken CRL must not delay the removal of a CA.
+        let with_last_crls = || {
+            let cas = all.without_crls.get(listener)?;
+            Some(barnabas_tls::embedded_crls(secret_data.get(&file)?)? + cas)
+        };
+        let new = provided.clone().or_else(with_last_crls);
+        let new = new.map(|cas| format!("{}{cas}", defaults.trusted));
         let last = |text: &String| match secret_data.get(CLIENTS_CA) {
             // The operator's CAs may have changed since.
             Some(before) => text.replacen(before.as_str(), defaults.trusted, 1),
@@ -357,6 +401,12 @@ pub(crate) fn listener_entries(
         }
     }
     entries
+}
+
+/// Whether a listener's trust store among the `entries` of the node Secret has a CRL.
+#[must_use]
+pub(crate) fn has_crl(entries: &SecretData) -> bool {
+    entries.values().any(|text| barnabas_tls::embedded_crls(text).is_some())
 }
 
 /// Returns the CA bundle of each listener's custom certificate. Blank if it came without `ca.crt`.

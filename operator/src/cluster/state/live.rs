@@ -40,6 +40,8 @@ pub(crate) struct KafkaState {
     pub unregistered_controllers: BTreeSet<i32>,
     /// Whether all nodes know `barnabas.log.durable.acks`. Queried only if the spec sets it.
     pub accepts_durability_default: bool,
+    /// The brokers whose release ignores CRLs. Queried only if a listener has one.
+    pub ignoring_crls: BTreeSet<i32>,
 }
 
 impl KafkaState {

@@ -95,6 +95,18 @@ fn add_blocked_changes(mut health: Health, desired: &DesiredState, state: &Clust
     }
     health = metadata_version::explain(health, target, state.live.as_ref());
     health = extensions::explain(health, target, state.live.as_ref());
+    if let Some(live) = state.live.as_ref().filter(|live| !live.ignoring_crls.is_empty()) {
+        let why = format!(
+            "brokers {:?} do not enforce ca.crl, and accept revoked certificates: upgrade them",
+            Vec::from_iter(&live.ignoring_crls)
+        );
+        // The rollout may be that upgrade.
+        if health.reconciling.is_some() {
+            health.message = format!("{}; {why}", health.message);
+        } else {
+            health = health.or_stalled(Reason::CertificateUnusable, why);
+        }
+    }
     match resize::size_error(target, observed).or_else(|| addresses::error(target, observed)) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
@@ -111,6 +123,7 @@ mod tests {
     use crate::cluster::plan::admission::Admitted;
     use crate::cluster::plan::moves::simulation;
     use crate::cluster::plan::roll::tests::healthy;
+    use crate::cluster::state::live::KafkaState;
     use crate::usage::{BrokerUsage, Usage};
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
@@ -126,6 +139,19 @@ mod tests {
         state.moves.requirements = Some(Default::default());
         simulation::observe(&desired.target, &mut state);
         add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &desired, &state).stalled
+    }
+
+    #[test]
+    fn reports_brokers_that_ignore_crls() {
+        let target = three_node_cluster();
+        let live = KafkaState { ignoring_crls: [0, 2].into(), ..healthy() };
+        let state =
+            ClusterState { observed: running(&target), live: Some(live), ..Default::default() };
+        let desired = Admitted::unchecked(&target).desired_state(&state).unwrap();
+        let ready = Health::ready(Reason::BrokersReady, "");
+        let health = add_blocked_changes(ready, &desired, &state);
+        assert_eq!(health.stalled, Some(Reason::CertificateUnusable));
+        assert!(health.message.contains("brokers [0, 2] do not enforce ca.crl"), "{health:?}");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
-use super::secrets::{REPLACE, SecretData, ca_metadata, read, write};
+use super::secrets::{REPLACE, SecretData, ca_metadata, earlier_id, read, set_aside, write};
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::CLUSTER_ID;
@@ -29,6 +29,12 @@ pub(crate) async fn import_cas(
         && found.as_ref().is_none_or(|it| earlier_id(spec, it).is_some())
         && !entries.is_empty()
     {
+        if let Some(found) = found {
+            let kept = set_aside(client, spec, found).await.map_err(|Error::Kube(error)| error)?;
+            if kept.is_err() {
+                return Ok(kept);
+            }
+        }
         let metadata = ca_metadata(client, spec, found.as_ref()).await?;
         let entries = entries.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
         write(client, metadata, found.is_none(), entries, None).await?;
@@ -54,17 +60,67 @@ pub(crate) async fn discard_leftover_cas(
         );
         return Ok(Some(Health::stalled(Reason::ClusterIdMismatch, message)));
     }
+    if let Err(conflict) = set_aside(client, spec, &found).await? {
+        return Ok(Some(Health::stalled(conflict.reason(), conflict.to_string())));
+    }
     let patch = json!({"data": null, "metadata": {
         "resourceVersion": found.resource_version(),
         "annotations": {CLUSTER_ID: spec.id, REPLACE: null},
     }});
     let api: Api<Secret> = Api::namespaced(client.clone(), &spec.namespace);
     api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
-    tracing::info!(cluster = spec.name, "discarded the CAs of a deleted cluster");
     Ok(None)
 }
 
-/// Returns the ID of the deleted cluster that left this CA Secret behind, if one did.
-fn earlier_id<'a>(spec: &Spec, secret: &'a Secret) -> Option<&'a String> {
-    secret.annotations().get(CLUSTER_ID).filter(|id| **id != spec.id)
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::ByteString;
+
+    use super::super::secrets::{read_cas, secret_data};
+    use super::*;
+    use crate::cluster::fixtures::spec;
+    use crate::cluster::resources::labels;
+    use crate::fake::FakeApi;
+
+    fn with_id(id: &str) -> Spec {
+        Spec { id: id.to_owned(), ..spec(|_| {}) }
+    }
+
+    /// An API server with the CA Secret of the deleted cluster `Old_1`.
+    fn leftover() -> FakeApi {
+        let (api, old) = (FakeApi::default(), with_id("Old_1"));
+        let metadata = json!({
+            "name": "events-authorities", "labels": labels::all(&old, None),
+            "annotations": {CLUSTER_ID: old.id},
+        });
+        let secret = json!({"metadata": metadata, "data": {"key": ByteString("old".into())}});
+        api.put("secrets", ("kafka", "events-authorities"), secret);
+        api
+    }
+
+    async fn key_of(client: &Client, id: &str) -> Option<String> {
+        secret_data(read_cas(client, &with_id(id)).await.unwrap().unwrap()?).remove("key")
+    }
+
+    #[tokio::test]
+    async fn cluster_recreated_before_its_pvcs_gets_its_cas_back() {
+        let api = leftover();
+        let client = api.client();
+        assert_eq!(discard_leftover_cas(&client, &with_id("new"), false).await.unwrap(), None);
+        assert_eq!(key_of(&client, "new").await, None);
+        let aside = read(&client, &with_id("new"), "events-authorities-old1").await.unwrap();
+        assert!(aside.unwrap().unwrap().owner_references().is_empty());
+        assert_eq!(key_of(&client, "Old_1").await.as_deref(), Some("old"));
+    }
+
+    #[tokio::test]
+    async fn restore_sets_retained_cas_aside() {
+        let api = leftover();
+        let client = api.client();
+        let entries = [("key".to_owned(), "restored".to_owned())].into();
+        import_cas(&client, &with_id("new"), &entries).await.unwrap().unwrap();
+        for (id, key) in [("new", "restored"), ("Old_1", "old"), ("new", "restored")] {
+            assert_eq!(key_of(&client, id).await.as_deref(), Some(key));
+        }
+    }
 }

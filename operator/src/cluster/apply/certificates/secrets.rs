@@ -22,6 +22,9 @@ use crate::pki::CaRotation;
 /// Annotation on the CA Secret that requests a [`CaRotation`] and then records its progress.
 pub(super) const REPLACE: &str = "kafka.barnabas.dev/replace";
 
+/// Label of the Secrets with the CAs of deleted clusters. Its value is their name.
+const CAS_OF: &str = "kafka.barnabas.dev/cas-of";
+
 pub(super) type SecretData = BTreeMap<String, String>;
 
 /// Reads a Secret and checks that the cluster owns it.
@@ -37,6 +40,67 @@ pub(super) async fn read(
         return Ok(Err(conflict));
     }
     Ok(Ok(Some(found)))
+}
+
+/// Reads the CA Secret. If it has the CAs of another cluster ID, and those of this one were set
+/// aside, swaps them first. A missing Secret stays missing: it may have been deleted after a leak.
+pub(super) async fn read_cas(
+    client: &Client,
+    spec: &Spec,
+) -> Result<Result<Option<Secret>, Conflict>, Error> {
+    let found = read(client, spec, &spec.ca_secret()).await?;
+    let other = found.iter().flatten().find(|it| earlier_id(spec, it).is_some());
+    let Some(other) = other else { return Ok(found) };
+    let Ok(Some(own)) = read(client, spec, &aside_name(spec, &spec.id)).await? else {
+        return Ok(found);
+    };
+    if let Err(conflict) = set_aside(client, spec, other).await? {
+        return Ok(Err(conflict));
+    }
+    copy(client, own, ca_metadata(client, spec, None).await?, false).await?;
+    tracing::info!(cluster = spec.name, "restored the CAs that were set aside");
+    read(client, spec, &spec.ca_secret()).await
+}
+
+/// Returns the ID of the deleted cluster that left this CA Secret behind, if one did.
+pub(super) fn earlier_id<'a>(spec: &Spec, secret: &'a Secret) -> Option<&'a String> {
+    secret.annotations().get(CLUSTER_ID).filter(|id| **id != spec.id)
+}
+
+/// Copies the CAs of a deleted cluster before they are replaced, because its volumes may still
+/// exist without PVCs.
+pub(super) async fn set_aside(
+    client: &Client,
+    spec: &Spec,
+    found: &Secret,
+) -> Result<Result<(), Conflict>, Error> {
+    let has_cas = found.data.as_ref().is_some_and(|data| !data.is_empty());
+    let Some(id) = earlier_id(spec, found).filter(|_| has_cas) else { return Ok(Ok(())) };
+    let name = aside_name(spec, id);
+    let is_new = match read(client, spec, &name).await? {
+        Ok(earlier) => earlier.is_none(),
+        Err(conflict) => return Ok(Err(conflict)),
+    };
+    let mut metadata = metadata(spec, &name, None);
+    retain(&mut metadata);
+    metadata.labels.get_or_insert_default().insert(CAS_OF.to_owned(), spec.name.clone());
+    metadata.annotations = Some([(CLUSTER_ID.to_owned(), id.clone())].into());
+    copy(client, found.clone(), metadata, is_new).await?;
+    tracing::info!(cluster = spec.name, name, "set the CAs of a deleted cluster aside");
+    Ok(Ok(()))
+}
+
+fn aside_name(spec: &Spec, id: &str) -> String {
+    let id: String = id.chars().filter(char::is_ascii_alphanumeric).collect();
+    format!("{}-{}", spec.ca_secret(), id.to_ascii_lowercase())
+}
+
+/// Writes the CAs of a Secret, with the progress of their replacement, to another one.
+async fn copy(client: &Client, from: Secret, to: ObjectMeta, is_new: bool) -> kube::Result<()> {
+    let replacement = from.annotations().get(REPLACE).and_then(|it| CaRotation::parse(it));
+    let entries = secret_data(from);
+    let entries = entries.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
+    write(client, to, is_new, entries, replacement).await
 }
 
 pub(super) fn secret_data(secret: Secret) -> SecretData {
@@ -109,7 +173,7 @@ pub(super) async fn ca_metadata(
 
 /// Applies a change of `deleteClaim` to the CA Secret, without issuing certificates.
 pub(crate) async fn update_ca_owner(client: &Client, spec: &Spec) -> Result<(), Error> {
-    if let Ok(found) = read(client, spec, &spec.ca_secret()).await? {
+    if let Ok(found) = read_cas(client, spec).await? {
         ca_metadata(client, spec, found.as_ref()).await?;
     }
     Ok(())

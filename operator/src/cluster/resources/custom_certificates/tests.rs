@@ -221,3 +221,52 @@ fn replaces_every_missing_issuer_ca_with_stable_placeholder() {
     all.add_placeholders(&mut entries, NOW).unwrap();
     assert_eq!(entries, before);
 }
+
+/// A CA in PEM, and its empty CRL in DER.
+fn ca_with_crl(name: &str) -> (String, Vec<u8>) {
+    let mut params = rcgen::CertificateParams::default();
+    params.distinguished_name.push(rcgen::DnType::CommonName, name);
+    params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    let key = rcgen::KeyPair::generate().unwrap();
+    let ca = rcgen::CertifiedIssuer::self_signed(params, key).unwrap();
+    let crl = rcgen::CertificateRevocationListParams {
+        this_update: rcgen::date_time_ymd(2000, 1, 1),
+        next_update: rcgen::date_time_ymd(2000, 2, 1),
+        crl_number: 1.into(),
+        issuing_distribution_point: None,
+        revoked_certs: Vec::new(),
+        key_identifier_method: rcgen::KeyIdMethod::Sha256,
+    };
+    (ca.pem(), crl.signed_by(&ca).unwrap().der().to_vec())
+}
+
+#[test]
+fn keeps_last_valid_crl_with_the_current_cas() {
+    let own = OperatorTls { served: "node", trusted: "clients\n" };
+    let ((a, crl), (b, _)) = (ca_with_crl("a"), ca_with_crl("b"));
+    let write = |before: &SecretData, cas: &str, crls: Option<&[u8]>| {
+        let (mut all, secret) =
+            (CustomTls::default(), [(CA_CERTIFICATE.into(), cas.into())].into());
+        let is_usable = all.add_client_cas("web", Some(&secret), crls).is_ok();
+        (listener_entries(before, own, &all), is_usable)
+    };
+    let (none, both, file) = (SecretData::new(), format!("{a}{b}"), "listener-web.clients");
+    let (first, is_usable) = write(&none, &a, Some(b"broken"));
+    assert_eq!((first[file].as_str(), is_usable), (own.trusted, false));
+
+    let (valid, is_usable) = write(&first, &both, Some(&crl));
+    assert!(is_usable && has_crl(&valid));
+    assert_eq!(certificates(&valid[file]), certificates(&both), "other parsers skip the CRL");
+    let (broken, is_usable) = write(&valid, &a, Some(b"broken"));
+    assert_eq!((&broken[file], is_usable), (&valid[file].replace(&b, ""), false));
+    assert!(!has_crl(&write(&broken, &a, None).0));
+}
+
+#[test]
+fn crls_of_all_listeners_fit_in_the_node_secret() {
+    let (ca, crl) = ca_with_crl("a");
+    let trusted = [("other".to_owned(), Some("x".repeat(CRL_BYTES_MAX)))].into();
+    let mut all = CustomTls { trusted, ..CustomTls::default() };
+    let error = all.add_client_cas("web", Some(&[(CA_CERTIFICATE.into(), ca)].into()), Some(&crl));
+    assert!(error.unwrap_err().to_string().contains("exceeds the 512 KiB"));
+}
