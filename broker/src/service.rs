@@ -125,7 +125,7 @@ impl Service {
         let dir_failure_timeout = options::dir_failure_timeout(config)?;
         node.monitoring.health.set(BrokerState::Starting);
         let mut tasks = JoinSet::new();
-        tasks.spawn(inherit(Arc::clone(&node.security.tls).watch()));
+        tasks.spawn(inherit(Arc::clone(node).watch_tls()));
         let server = MonitoredNode { node: Arc::clone(node), peers: Arc::clone(peers) };
         let http_address = start_http(&mut tasks, config.http, server, http_stopped).await?;
         start_oauth(&mut tasks, tokens).await;

@@ -199,6 +199,10 @@ async fn authenticates_scram_users_and_tokens() {
 /// Starts a registry whose clients have no ACLs. The broker logs to the file `log`.
 fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (Process, SocketAddr) {
     write_certificates(dir, "app");
+    start_with_certificates(dir, protocol, settings)
+}
+
+fn start_with_certificates(dir: &Path, protocol: &str, settings: &str) -> (Process, SocketAddr) {
     let address = reserved_address();
     let settings = format!(
         "listeners=PLAINTEXT://127.0.0.1:0,{protocol}://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\

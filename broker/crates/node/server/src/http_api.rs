@@ -78,7 +78,12 @@ impl HttpListeners {
     #[must_use]
     pub fn dev_page_caller(&self) -> Caller {
         let node = Arc::clone(&self.node);
-        let access = NodeAccess { node, kind: ApiKind::Console, throttles: Arc::default() };
+        let access = NodeAccess {
+            node,
+            kind: ApiKind::Console,
+            listener: Arc::default(),
+            throttles: Arc::default(),
+        };
         Caller::new(Principal::anonymous(), Ipv4Addr::LOCALHOST.into(), Arc::new(access))
     }
 
@@ -107,7 +112,13 @@ impl HttpListeners {
         api: Arc<dyn Api>,
     ) -> (Arc<HttpListener>, Arc<ApiService>) {
         let (node, kind, throttles) = (&self.node, config.kind, Arc::<Throttles>::default());
-        let access = NodeAccess { node: Arc::clone(node), kind, throttles: Arc::clone(&throttles) };
+        let listener = config.security.name.as_str().into();
+        let access = NodeAccess {
+            node: Arc::clone(node),
+            kind,
+            listener,
+            throttles: Arc::clone(&throttles),
+        };
         let gate = Arc::clone(&node.bucket_services.listener_gate);
         let api = Arc::new(GatedApi { api, gate, image: Arc::clone(&node.cluster.image) });
         let service = Arc::new(ApiService::new(api, Arc::new(access), throttles, config.limits));

@@ -66,7 +66,8 @@ impl Logins {
             (None, Some(it)) => state.revocations.rejects(&login.user, &it.serial, wall_ms),
             (None, None) => false,
         };
-        if is_revoked {
+        // The handshake may have been long before the authentication.
+        if is_revoked || login.is_rejected_by_crl() {
             return Err(Revoked);
         }
         let id = state.next_id;

@@ -145,8 +145,8 @@ impl NodeTls {
         }
     }
 
-    /// Reloads changed stores until the node stops.
-    pub async fn watch(self: Arc<Self>) {
+    /// Reloads changed stores until the node stops. Calls `checked` after each check.
+    pub(crate) async fn watch(&self, checked: impl Fn()) {
         while !self.contexts.is_empty() {
             tokio::time::sleep(RELOAD_INTERVAL).await;
             machine::wait_for_disk(|| {
@@ -154,6 +154,7 @@ impl NodeTls {
                     context.report(context.update(None));
                 }
             });
+            checked();
         }
     }
 }

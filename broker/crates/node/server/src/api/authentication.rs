@@ -304,8 +304,12 @@ impl Exchange<'_> {
             // The login stays registered during a re-authentication, so a revocation closes it.
             *registration.login.identity() = identity;
         } else {
-            let registration =
-                self.node.log_in(self.connection, identity, Some(revocations.number(user)))?;
+            let registration = self.node.log_in(
+                self.connection,
+                &self.connection.listener,
+                identity,
+                Some(revocations.number(user)),
+            )?;
             self.registration.get_or_init(|| registration);
         }
         Ok(())

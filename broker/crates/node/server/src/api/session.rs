@@ -216,7 +216,8 @@ impl Session for ClientSession {
     fn admit(&self) -> Result<(), BadRequest> {
         if self.meter.is_some() && self.authentication.is_none() {
             let identity = Identity::of(&self.connection);
-            let registration = self.node.log_in(&self.connection, identity, None)?;
+            let registration =
+                self.node.log_in(&self.connection, &self.connection.listener, identity, None)?;
             self.registration.get_or_init(|| registration);
         }
         self.join().map(drop)

@@ -14,6 +14,8 @@ use crate::node::Node;
 pub(super) struct NodeAccess {
     pub node: Arc<Node>,
     pub kind: ApiKind,
+    /// The Kafka listener whose security applies.
+    pub listener: Arc<str>,
     pub throttles: Arc<Throttles>,
 }
 
@@ -70,7 +72,7 @@ impl AccessControl for NodeAccess {
     }
 
     fn meter(&self, connection: &ConnectionContext) -> Arc<dyn ConnectionMeter> {
-        Arc::new(HttpMeter::new(&self.node, self.kind, connection))
+        Arc::new(HttpMeter::new(&self.node, self.kind, Arc::clone(&self.listener), connection))
     }
 }
 

@@ -14,6 +14,8 @@ use crate::node::Node;
 pub(super) struct HttpMeter {
     node: Arc<Node>,
     kind: ApiKind,
+    /// The Kafka listener whose security applies.
+    listener: Arc<str>,
     connection: Arc<ConnectionContext>,
     tenant: TenantMeter,
     state: Mutex<State>,
@@ -27,10 +29,15 @@ struct State {
 }
 
 impl HttpMeter {
-    pub(super) fn new(node: &Arc<Node>, kind: ApiKind, connection: &ConnectionContext) -> Self {
+    pub(super) fn new(
+        node: &Arc<Node>,
+        kind: ApiKind,
+        listener: Arc<str>,
+        connection: &ConnectionContext,
+    ) -> Self {
         let (tenant, state) = (TenantMeter::new(&node.security.tenants), Mutex::default());
         let connection = Arc::new(connection.clone());
-        Self { node: Arc::clone(node), kind, connection, tenant, state }
+        Self { node: Arc::clone(node), kind, listener, connection, tenant, state }
     }
 
     /// Returns `None` if the connection itself is the identity.
@@ -69,9 +76,9 @@ impl ConnectionMeter for HttpMeter {
                 *current.login.identity() = identity;
                 current
             }
-            None => self.node.log_in(&self.connection, identity, number).map_err(|error| {
-                ApiError::new(40101, format!("Authentication failed: {error}."))
-            })?,
+            None => self.node.log_in(&self.connection, &self.listener, identity, number).map_err(
+                |error| ApiError::new(40101, format!("Authentication failed: {error}.")),
+            )?,
         };
         let now_ms = self.node.clock.monotonic_ms();
         registration.login.record_request(self.kind.name().as_bytes(), now_ms);

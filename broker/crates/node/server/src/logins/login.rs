@@ -10,6 +10,7 @@ use barnabas_metadata::image::ScramImage;
 use barnabas_net::ConnectionContext;
 use barnabas_runtime::Unpoisoned;
 use barnabas_security::Principal;
+use barnabas_tls::TlsListener;
 use bytes::Bytes;
 
 /// Maximum bytes that are kept of a client's ID, and of its software's name and version.
@@ -39,6 +40,7 @@ pub(crate) enum Proof {
 pub(crate) struct Login {
     pub user: Arc<str>,
     pub connection: Arc<ConnectionContext>,
+    tls: Option<Arc<TlsListener>>,
     identity: Mutex<Identity>,
     client_id: ArcSwap<Vec<u8>>,
     /// Whether the peer replicates, or forwards requests.
@@ -59,10 +61,16 @@ impl Identity {
 }
 
 impl Login {
-    pub(crate) fn new(connection: Arc<ConnectionContext>, identity: Identity, now_ms: i64) -> Self {
+    pub(crate) fn new(
+        connection: Arc<ConnectionContext>,
+        tls: Option<Arc<TlsListener>>,
+        identity: Identity,
+        now_ms: i64,
+    ) -> Self {
         Self {
             user: identity.principal.shared_name(),
             connection,
+            tls,
             identity: Mutex::new(identity),
             client_id: ArcSwap::default(),
             is_node: false.into(),
@@ -77,6 +85,11 @@ impl Login {
     /// Changes with a re-authentication, except for the user's name.
     pub(crate) fn identity(&self) -> MutexGuard<'_, Identity> {
         self.identity.lock().unpoisoned()
+    }
+
+    pub(crate) fn is_rejected_by_crl(&self) -> bool {
+        let presented = self.tls.as_ref().zip(self.connection.certificate.as_ref());
+        presented.is_some_and(|(tls, certificate)| tls.is_revoked(certificate))
     }
 
     /// Counts a request, and returns how many there were before.

@@ -1,4 +1,4 @@
-//! The last step of an authentication, on Kafka and HTTP listeners.
+//! The last step of an authentication, on Kafka and HTTP listeners, and its end by a CRL.
 
 use std::sync::Arc;
 
@@ -10,15 +10,22 @@ use crate::logins::{Identity, Login, Registration, Revoked};
 impl Node {
     /// Registers and audits an authenticated connection. `number` is the user's revocation number
     /// in the image that supplied the credential, or `None` if no credential was looked up.
+    /// `listener` is the Kafka listener whose security applies.
     pub(crate) fn log_in(
         &self,
         connection: &Arc<ConnectionContext>,
+        listener: &str,
         identity: Identity,
         number: Option<i64>,
     ) -> Result<Registration, Revoked> {
         let (audit, now_ms) = (&self.security.audit, self.clock.monotonic_ms());
         let (principal, mechanism) = (identity.principal.clone(), identity.mechanism);
-        let login = Login::new(Arc::clone(connection), identity, now_ms);
+        let login = Login::new(
+            Arc::clone(connection),
+            self.security.tls.listener(listener),
+            identity,
+            now_ms,
+        );
         let registered = self.security.logins.register(login, number, self.clock.wall_ms());
         match &registered {
             Ok(_) if principal.name() == "ANONYMOUS" => {}
@@ -29,5 +36,18 @@ impl Node {
             }
         }
         registered
+    }
+
+    /// Reloads certificates, and closes the connections that a CRL rejects, until the node stops.
+    pub async fn watch_tls(self: Arc<Self>) {
+        let close_rejected = || {
+            for login in self.security.logins.list(None) {
+                if login.is_rejected_by_crl() && !login.connection.closer.is_closed() {
+                    login.connection.closer.close();
+                    crate::audit::revoked(&login.user, 1);
+                }
+            }
+        };
+        self.security.tls.watch(close_rejected).await;
     }
 }
