@@ -28,8 +28,32 @@ spec:
   ingress:
   - ports:
     - port: 8080
-    # Istio's ambient mode tunnels all connections through this port.
+    from:
+    - podSelector: {}
+    # The source of the kubelet's probes in Istio's ambient mode.
+    - ipBlock: {cidr: 169.254.7.127/32}
+  # Istio's ambient mode tunnels all connections through this port.
+  - ports:
     - port: 15008
+---
+# Source: barnabas-operator/templates/network-policy.yaml
+# The operator adds a rule that opens its metrics to the namespaces that are not tenants.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: barnabas-operator-scrapers
+  namespace: barnabas-system
+  labels:
+    app.kubernetes.io/name: barnabas-operator
+    app.kubernetes.io/instance: barnabas-operator
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: barnabas-operator
+      app.kubernetes.io/instance: barnabas-operator
+  policyTypes: [Ingress]
 ---
 # Source: barnabas-operator/templates/service-account.yaml
 apiVersion: v1
@@ -251,6 +275,11 @@ rules:
   resources: [namespaces]
   resourceNames: [barnabas-system]
   verbs: [get]
+# To keep tenants off the operator's metrics port.
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies]
+  resourceNames: [barnabas-operator-scrapers]
+  verbs: [patch]
 ---
 # Source: barnabas-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -344,6 +373,8 @@ spec:
         # Not flags, which an operator pinned to an earlier image.tag would reject.
         - name: BARNABAS_CONNECT_IMAGE
           value: "docker.io/apache/kafka:4.3.1"
+        - name: BARNABAS_METRICS_POLICY
+          value: barnabas-operator-scrapers
         - name: BARNABAS_LEASE_DURATION_SECONDS
           value: "15"
         - name: BARNABAS_LEASE_RENEW_DEADLINE_SECONDS

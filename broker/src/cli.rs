@@ -109,6 +109,9 @@ pub(crate) struct RunArguments {
     /// Cancels a hold token of the same value.
     #[arg(long, env = "BARNABAS_RELEASED_TOKEN", hide = true)]
     pub(crate) released_token: Option<String>,
+    /// The KafkaCluster's anonymousAccess. For the operator.
+    #[arg(long, env = "BARNABAS_ANONYMOUS_ACCESS", hide = true, value_parser = ["Limited", "Full"])]
+    pub(crate) anonymous_access: Option<String>,
     /// Read broker.rack from this file (`-` in the file means no rack). Startup waits up to 60
     /// seconds for content. Can be repeated; the first non-empty file is used.
     #[arg(long = "rack-file", value_name = "FILE")]

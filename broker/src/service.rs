@@ -399,6 +399,9 @@ fn node(
     let apis = config.http_apis.iter().map(|api| api.kind);
     node.http_apis = HttpApis::new(&config.inter_broker_listener_name, apis);
     node.security.authorizer = authorizer;
+    if config.limits_anonymous {
+        node.security.limit_anonymous();
+    }
     node.security.sasl = Arc::clone(&config.sasl);
     node.security.tls = tls;
     node.monitoring.loggers = Arc::clone(&machine.loggers);

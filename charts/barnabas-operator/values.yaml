@@ -106,7 +106,8 @@ affinity:
 # PriorityClass of the operator pods.
 priorityClassName: ""
 
-# Create a NetworkPolicy that allows ingress to the operator only for metrics and probes.
+# Create NetworkPolicies that allow ingress to the operator only for metrics and probes, and not
+# from the namespaces of tenants.
 networkPolicy: true
 
 # NetworkPolicies that let the operator and the uninstall Job work in a namespace that denies egress
@@ -140,6 +141,10 @@ monitoring:
   dashboardNamespace: ""
   # Labels that Prometheus uses to select monitors and rules, such as {release: prometheus}.
   labels: {}
+  # Namespaces that may reach the metrics ports even if a KafkaTenant selects them, such as that of
+  # Prometheus. While this is empty, a KafkaTenant that selects every namespace excludes none.
+  # Applies regardless of `enabled`.
+  scraperNamespaces: []
   # Scrape interval.
   interval: 30s
   # Add the metric labels that Strimzi's dashboards select on.

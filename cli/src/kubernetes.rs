@@ -48,7 +48,7 @@ use tokio::sync::OnceCell;
 
 use self::pods::PodDialer;
 use self::resource::{
-    broker_pods, has_credentials, is_service, open_port, port_for, shared_cluster,
+    broker_pods, has_credentials, is_service, limits_anonymous, open_port, port_for, shared_cluster,
 };
 use self::server::Server;
 use crate::error::{Error, Result};
@@ -160,7 +160,15 @@ impl KubernetesArguments {
         let name = cluster.name_any();
         let (properties, port) = match (&self.kafka_user, open_port(&cluster.data)) {
             (Some(user), _) => login(&namespace, user, &cluster).await?,
-            (None, Some(port)) => (Properties::default(), port),
+            (None, Some(port)) => {
+                if limits_anonymous(&cluster.data) && io::stderr().is_terminal() {
+                    print_note(
+                        "connecting without authentication: for tenants' topics and for \
+                         administration, select a KafkaUser with --user",
+                    );
+                }
+                (Properties::default(), port)
+            }
             (None, None) => {
                 let user = only_user(&namespace, &name).await?;
                 // Explains to interactive users why some topics may be hidden.

@@ -43,8 +43,8 @@ pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SchemaRegistr
 pub use layout::{Layout, STRIMZI_CLUSTER};
 pub(crate) use listener::declare_listener_rules;
 pub use listener::{
-    Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerBootstrap, ListenerOauth,
-    ListenerType, NODE_ID_PLACEHOLDER,
+    AnonymousAccess, Listener, ListenerAuthentication, ListenerAuthenticationType,
+    ListenerBootstrap, ListenerOauth, ListenerType, NODE_ID_PLACEHOLDER,
 };
 pub use maintenance::{
     APPROVE, ActionType, Approval, Maintenance, MaintenanceWindow, PlanStatus, PlannedAction,
@@ -371,6 +371,12 @@ pub struct KafkaClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authorization: Option<Authorization>,
 
+    /// What the clients of a listener without `authentication` may do once another listener has
+    /// it. Defaults to `Limited`. Ignored with `layout: Strimzi`. A change restarts the nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "AnonymousAccess")]
+    pub anonymous_access: Option<AnonymousAccess>,
+
     /// The progress of `barnabas adopt strimzi`. While it is set, the operator manages no topics,
     /// users or Services, and changes nothing that Apache Kafka could not read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -441,6 +447,13 @@ impl KafkaClusterSpec {
     #[must_use]
     pub fn effective_authorization(&self) -> Option<Authorization> {
         self.effective_layout().is_strimzi().then(|| self.authorization.clone().unwrap_or_default())
+    }
+
+    /// `anonymousAccess` with its default, or `None` if it has no effect.
+    #[must_use]
+    pub fn effective_anonymous_access(&self) -> Option<AnonymousAccess> {
+        let applies = Listener::are_mixed(&self.listeners) && !self.effective_layout().is_strimzi();
+        applies.then(|| self.anonymous_access.unwrap_or(AnonymousAccess::Limited))
     }
 
     /// The enabled HTTP APIs.

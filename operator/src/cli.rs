@@ -75,6 +75,13 @@ pub(crate) struct Run {
     /// Address of /livez, /readyz and /metrics.
     #[arg(long, env = "BARNABAS_HTTP", default_value = "[::]:8080")]
     pub http: SocketAddr,
+    /// Comma-separated namespaces that may read metrics even if a KafkaTenant selects them.
+    #[arg(long, env = "BARNABAS_SCRAPER_NAMESPACES", value_delimiter = ',')]
+    pub scraper_namespaces: Vec<String>,
+    /// NetworkPolicy in the operator's namespace whose ingress rules are replaced by one that opens
+    /// the operator's metrics to all but the tenants' namespaces.
+    #[arg(long, env = "BARNABAS_METRICS_POLICY")]
+    pub metrics_policy: Option<String>,
     /// Disable leader election. Only safe with a single operator instance.
     #[arg(long, env = "BARNABAS_NO_LEADER_ELECTION")]
     pub no_leader_election: bool,

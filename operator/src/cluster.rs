@@ -17,6 +17,7 @@ use crate::event::Events;
 use crate::key::ClusterKey;
 use crate::metrics::Metrics;
 use crate::resource_metrics::CaExpiries;
+use crate::tenant::Tenants;
 
 mod admin_clients;
 mod adoption;
@@ -98,6 +99,8 @@ pub(crate) struct Context {
     /// Cache of the observed Kubernetes state.
     pub cache: ObservedCache,
     pub cordoned: CordonedNodes,
+    /// The KafkaTenants, if they are watched.
+    pub tenants: Option<Arc<Tenants>>,
     /// Publishes Kubernetes Events.
     pub events: Events,
     pub metrics: Metrics,
@@ -120,6 +123,7 @@ impl Context {
             failures: Failures::default(),
             cache: ObservedCache::default(),
             cordoned: CordonedNodes::default(),
+            tenants: None,
             events,
             metrics,
             io,

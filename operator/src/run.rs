@@ -213,13 +213,7 @@ async fn controllers(
     let connections = Arc::new(Connections::new(Box::new(move |key: &ClusterKey| {
         address.replace("{namespace}", &key.namespace).replace("{cluster}", &key.cluster)
     })));
-    let defaults = Defaults {
-        broker_image: options.broker_image.clone(),
-        assigned_users: options.assigned_users,
-        architecture: architecture::detect(client, options.node_name.as_deref()).await,
-        operator_namespace: pod_namespace(options),
-        client_dns_cache_seconds: options.client_dns_cache_seconds,
-    };
+    let defaults = defaults(client, options).await;
     let io = Arc::new(cluster::SystemIo(client.clone()));
     let context = cluster::Context::new(
         io,
@@ -228,12 +222,13 @@ async fn controllers(
         events.clone(),
         metrics.clone(),
     );
-    let context = Arc::new(context);
+    let (all_tenants, writer) = Tenants::new();
+    all_tenants.set_scrapers(&options.scraper_namespaces);
+    let context = Arc::new(cluster::Context { tenants: Some(Arc::clone(&all_tenants)), ..context });
     let with_clusters = scopes(&options.namespaces);
     let clusters = join_all(with_clusters.iter().map(|namespace| {
         cluster::run(Arc::clone(&context), namespace.as_deref(), stop.clone()).boxed()
     }));
-    let (all_tenants, writer) = Tenants::new();
     metrics.resources.watch(all_tenants.store.clone());
     let connects = connect::Context {
         client: client.clone(),
@@ -257,7 +252,9 @@ async fn controllers(
         metrics,
         stop,
     };
-    let tenants = tenant::run(client.clone(), &namespaces, all_tenants, writer, stop.clone());
+    let policy = own_policy(client, options, context.defaults.operator_namespace.as_deref());
+    let tenants =
+        tenant::run(client.clone(), &namespaces, all_tenants, writer, policy, stop.clone());
     let users = workers.run::<user::UserReconciler>();
     let topics = workers.run::<topic::TopicReconciler>();
     let schemas = workers.run_optional::<schema::SchemaReconciler>();
@@ -270,6 +267,25 @@ async fn controllers(
         tracing::error!(%error, "a controller exited");
     }
     join_all(rest).await;
+}
+
+async fn defaults(client: &Client, options: &Run) -> Defaults {
+    Defaults {
+        broker_image: options.broker_image.clone(),
+        assigned_users: options.assigned_users,
+        architecture: architecture::detect(client, options.node_name.as_deref()).await,
+        operator_namespace: pod_namespace(options),
+        client_dns_cache_seconds: options.client_dns_cache_seconds,
+    }
+}
+
+fn own_policy(
+    client: &Client,
+    options: &Run,
+    namespace: Option<&str>,
+) -> Option<tenant::OwnPolicy> {
+    let name = options.metrics_policy.clone()?;
+    Some(tenant::OwnPolicy::new(client.clone(), namespace?, name, options.http.port()))
 }
 
 /// What the workers of all kinds share.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::{HttpApi, Listener, Role};
+use barnabas_crds::cluster::{AnonymousAccess, HttpApi, Listener, Role};
 use barnabas_crds::config::defaults::with_defaults;
 
 /// Broker IDs by node pool.
@@ -20,6 +20,8 @@ pub(crate) struct Served {
     pub pools: Pools,
     /// The brokers that are cordoned for a drain.
     pub drained: BTreeSet<i32>,
+    /// Whether all nodes have `anonymousAccess: Limited`.
+    pub limits_anonymous: bool,
     pub defaults: TopicDefaults,
     pub admitted: AdmittedSettings,
 }
@@ -28,7 +30,7 @@ pub(crate) struct Served {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct AdmittedSettings {
     pub listeners: Vec<Listener>,
-    /// Whether listeners without authentication give full access.
+    /// Whether listeners without authentication are exempt from ACLs.
     pub trusts_anonymous: bool,
     pub has_registry: bool,
     pub has_bucket: bool,
@@ -57,6 +59,7 @@ impl Served {
             http_apis: spec.http_apis(),
             pools,
             drained: cluster.drained(),
+            limits_anonymous: spec.effective_anonymous_access() == Some(AnonymousAccess::Limited),
             defaults: TopicDefaults::for_spec(&spec.broker_configs(), brokers),
             admitted: AdmittedSettings {
                 listeners: spec.listeners.clone(),

@@ -10,6 +10,7 @@ mod diagnostics;
 mod enforcement;
 mod grant;
 mod limits;
+mod metrics_access;
 mod namespace_cache;
 mod namespaces;
 mod overlap;
@@ -19,7 +20,7 @@ mod status;
 mod warning;
 
 pub(crate) use check::{GrantRequest, TenancyDecisions, check_tenancy};
-pub(crate) use controller::run;
+pub(crate) use controller::{OwnPolicy, run};
 pub(crate) use enforcement::Enforcement;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;

@@ -120,11 +120,16 @@ impl ClusterView {
         self.served.admitted.listeners.iter().chain(&self.resource.spec.listeners).any(matches)
     }
 
-    /// A listener that gives anonymous clients full access, even if only some brokers have it.
+    /// A listener that exempts anonymous clients from ACLs, even if only some brokers have it.
     pub(crate) fn open_listener(&self) -> Option<&str> {
         let AdmittedSettings { listeners, trusts_anonymous, .. } = &self.served.admitted;
         let open = listeners.iter().find(|it| it.authentication.is_none());
         open.filter(|_| *trusts_anonymous).map(|it| it.name.as_str())
+    }
+
+    /// The [`Self::open_listener`], if it also reaches the names of tenants.
+    pub(crate) fn listener_open_to_tenants(&self) -> Option<&str> {
+        self.open_listener().filter(|_| !self.served.limits_anonymous)
     }
 
     pub(crate) fn http_apis(&self) -> &[HttpApi] {

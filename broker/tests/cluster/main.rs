@@ -11,6 +11,7 @@ mod membership;
 mod metadata;
 mod new_leader;
 mod nodes;
+mod open_listener;
 mod quotas;
 mod rest_proxy;
 mod restore;

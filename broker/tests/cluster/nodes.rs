@@ -127,10 +127,14 @@ impl TestCluster {
 
     /// Starts a node with config overrides.
     pub(crate) fn run_overriding(&mut self, id: i32, settings: &[&str]) {
+        let flags: Vec<&str> = settings.iter().flat_map(|it| ["--override", *it]).collect();
+        self.run_with_flags(id, &flags);
+    }
+
+    /// Starts a node with further flags of `run`.
+    pub(crate) fn run_with_flags(&mut self, id: i32, flags: &[&str]) {
         let voters = self.voters.clone();
-        let mut arguments = vec!["--initial-controllers", &voters];
-        arguments.extend(settings.iter().flat_map(|setting| ["--override", *setting]));
-        self.run_with(id, &arguments);
+        self.run_with(id, &[&["--initial-controllers", voters.as_str()], flags].concat());
     }
 
     /// The port of a node's client listener.

@@ -23,11 +23,7 @@ const BATCH_BYTES: u64 = 73;
 fn limit_on_stored_bytes_survives_controller_failure() {
     let mut nodes = TestCluster::start("broker.heartbeat.interval.ms=200\nlog.retention.ms=-1\n");
     let mut client = nodes.client(0);
-    let feature = EXTENSIONS_FEATURE.to_owned();
-    let update =
-        FeatureUpdateKey { feature, max_version_level: 2, upgrade_type: 1, allow_downgrade: false };
-    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
-    eventually(TIMEOUT, || client.call(2, &request).error_code == ErrorCode::NONE);
+    enable_extensions(&mut client);
     set_limit(&mut client, 3 * BATCH_BYTES);
     let mut live = vec![0, 1, 2];
     for topic in TOPICS {
@@ -45,6 +41,14 @@ fn limit_on_stored_bytes_survives_controller_failure() {
     set_limit(&mut nodes.client(live[0]), 5 * BATCH_BYTES);
     eventually(TIMEOUT, || write(&nodes, &live, TOPICS[0]) == ErrorCode::NONE);
     wait_for_usage(&nodes, &live, 4 * BATCH_BYTES);
+}
+
+pub(crate) fn enable_extensions(client: &mut Client) {
+    let feature = EXTENSIONS_FEATURE.to_owned();
+    let update =
+        FeatureUpdateKey { feature, max_version_level: 2, upgrade_type: 1, allow_downgrade: false };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
+    eventually(TIMEOUT, || client.call(2, &request).error_code == ErrorCode::NONE);
 }
 
 fn set_limit(client: &mut Client, bytes: u64) {

@@ -75,6 +75,14 @@ spec:
         # Not flags, which an operator pinned to an earlier image.tag would reject.
         - name: BARNABAS_CONNECT_IMAGE
           value: {{ include "operator.connectImage" . | quote }}
+        {{- with .Values.monitoring.scraperNamespaces }}
+        - name: BARNABAS_SCRAPER_NAMESPACES
+          value: {{ join "," . | quote }}
+        {{- end }}
+        {{- if .Values.networkPolicy }}
+        - name: BARNABAS_METRICS_POLICY
+          value: {{ .Release.Name }}-scrapers
+        {{- end }}
         {{- range $name, $seconds := include "operator.lease" . | fromYaml }}
         - name: BARNABAS_LEASE_{{ snakecase $name | upper }}
           value: {{ quote $seconds }}

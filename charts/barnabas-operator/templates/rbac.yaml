@@ -81,6 +81,11 @@ rules:
   resources: [namespaces]
   resourceNames: [{{ .Release.Namespace }}]
   verbs: [get]
+# To keep tenants off the operator's metrics port.
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies]
+  resourceNames: [{{ $name }}-scrapers]
+  verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -18,6 +18,14 @@ pub(super) fn open_port(cluster: &Value) -> Option<u16> {
     port(items(&cluster["spec"]["listeners"]).find(is_open)?)
 }
 
+/// Whether the spec keeps unauthenticated clients from tenants and administration.
+pub(super) fn limits_anonymous(cluster: &Value) -> bool {
+    let spec = &cluster["spec"];
+    spec["anonymousAccess"] != "Full"
+        && spec["layout"] != "Strimzi"
+        && items(&spec["listeners"]).any(|it| !it["authentication"].is_null())
+}
+
 /// Returns the port of the first listener that accepts this type of credential. Prefers `internal`
 /// listeners, because the other types advertise external addresses.
 pub(super) fn port_for(cluster: &Value, authentication: ListenerAuthenticationType) -> Option<u16> {

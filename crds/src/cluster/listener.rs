@@ -18,8 +18,28 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A port that clients connect to. Without `tls` traffic is unencrypted, and without
-/// `authentication` any client that can connect has full access.
+/// The access of unauthenticated clients in a cluster that also has authenticated listeners.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum AnonymousAccess {
+    /// Only the topics, groups and transactional IDs of no tenant, and no administration.
+    Limited,
+    /// Everything, regardless of ACLs. For the time in which clients migrate.
+    Full,
+}
+
+impl AnonymousAccess {
+    /// The value in the spec.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Limited => "Limited",
+            Self::Full => "Full",
+        }
+    }
+}
+
+/// A port that clients connect to. Without `tls` traffic is unencrypted. Without `authentication`
+/// any client can connect, with full access unless `anonymousAccess` limits it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 #[x_kube(
@@ -212,6 +232,13 @@ pub enum ListenerType {
 }
 
 impl Listener {
+    /// Whether some of the listeners authenticate clients, and others do not.
+    #[must_use]
+    pub fn are_mixed(all: &[Self]) -> bool {
+        all.iter().any(|it| it.authentication.is_some())
+            && all.iter().any(|it| it.authentication.is_none())
+    }
+
     /// Whether connections are encrypted.
     #[must_use]
     pub fn has_tls(&self) -> bool {

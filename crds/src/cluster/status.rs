@@ -13,7 +13,7 @@ pub struct ListenerStatus {
     pub name: String,
     /// The value for the clients' `bootstrap.servers`. Empty while the listener has no address.
     pub bootstrap_servers: String,
-    /// The clients that the listener accepts: `everybody` (unauthenticated, with full access), or
+    /// The clients that the listener accepts: `everybody` (unauthenticated) with any limits, or
     /// KafkaUsers with its authentication type and any other principals that can authenticate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open_to: Option<String>,

@@ -87,13 +87,13 @@ fn complete(part: Value, location: &str) -> Option<Value> {
         object["spec"] = spec.clone();
         return Some(object);
     }
-    let (name, value) = spec.as_object().unwrap().iter().next().unwrap();
-    let field = FIELDS.iter().find(|(field, _)| field == name);
-    let (_, owner) = field.unwrap_or_else(|| panic!("{location}: no sample for field {name}"));
+    let spec = spec.as_object().unwrap();
+    let field = spec.keys().find_map(|name| FIELDS.iter().find(|(field, _)| field == name));
+    let (_, owner) = field.unwrap_or_else(|| panic!("{location}: no sample for these fields"));
     let mut object = sample(owner);
     // The sample's console names a listener that the fragment may replace.
     object["spec"].as_object_mut().unwrap().remove("console");
-    object["spec"][name] = value.clone();
+    object["spec"].as_object_mut().unwrap().extend(spec.clone());
     Some(object)
 }
 

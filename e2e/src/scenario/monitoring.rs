@@ -28,6 +28,7 @@ const CLUSTER: &str = "watched";
 /// The second listener has a user-provided certificate that expires soon.
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: users, port: 9093, tls: true, certificate: web, authentication: {type: scram-sha-512}}
+  anonymousAccess: Full
 ";
 /// A KafkaUser, so that resource alerts have a series for one.
 const USER: &str = "apiVersion: kafka.barnabas.dev/v1alpha1

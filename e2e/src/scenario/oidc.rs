@@ -170,7 +170,8 @@ impl Oidc<'_> {
     fn apply_listener(&self, provider: &Provider, ca_secret: &str) -> Result<()> {
         let listeners = self.page.configuration("jwksUrl")?.replace("  listeners:\n", LISTENERS);
         let listeners = listeners.replace("https://id.example.com", &provider.origin());
-        self.fixture.apply(&cluster_with(CLUSTER, &listeners.replace(CA_SECRET, ca_secret), POOL))
+        let cluster = cluster_with(CLUSTER, &listeners.replace(CA_SECRET, ca_secret), POOL);
+        self.fixture.apply(&format!("{cluster}  anonymousAccess: Full\n"))
     }
 
     fn create_ca_secret(&self, provider: &Provider, name: &str) -> Result<()> {

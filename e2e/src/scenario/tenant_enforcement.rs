@@ -13,7 +13,8 @@ use crate::scenario::user::User;
 
 const CLUSTER: &str = "shared";
 const LISTENERS: &str = "  - {name: clients, port: 9092}
-  - {name: users, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
+  - {name: users, port: 9093, tls: true, authentication: {type: scram-sha-512}}
+  anonymousAccess: Full\n";
 const MAIN_POOL: &str = "  - {name: main, storage: {size: 1Gi}}\n";
 const SPARE_POOL: &str = "  - {name: spare, roles: [broker], firstNodeId: 100, \
      storage: {size: 1Gi, deleteClaim: true}}\n";

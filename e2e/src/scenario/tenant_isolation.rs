@@ -19,6 +19,7 @@ const CLUSTERS: [&str; 2] = [BUSY, "quiet"];
 const BUSY: &str = "busy";
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
+  anonymousAccess: Full
 ";
 /// The CPU limit throttles a broker after 10 ms of each 100 ms period, so a small load saturates it
 /// without loading the machine.

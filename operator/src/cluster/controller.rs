@@ -63,6 +63,9 @@ pub(crate) fn run(
         let api = metadata_api(client, namespace, &kind);
         controller = controller.watches_with(api, kind, managed_only(), cluster_mapper(&context));
     }
+    if let Some(tenants) = &context.tenants {
+        controller = controller.reconcile_all_on(tenants.selector_changes());
+    }
     let policies = kind::<NetworkPolicy>();
     let policy_api = metadata_api(client, namespace, &policies);
     let controller = controller

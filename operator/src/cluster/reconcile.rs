@@ -89,9 +89,12 @@ async fn stall(context: &Context, cluster: &KafkaCluster, cause: Health) -> Resu
 
 /// Reads the Kubernetes state, and applies the settings that are admitted.
 async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Result<Next, Error> {
-    let Some(observed) = observe::load(context, cluster, spec).await? else {
+    let Some(mut observed) = observe::load(context, cluster, spec).await? else {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     };
+    if let Some(tenants) = &context.tenants {
+        observed.metrics_peers = Box::pin(tenants.metrics_peers(Some(&key_of(cluster)))).await;
+    }
     let spec =
         &with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
     if let Some(conflict) = recovery::check_layout(spec, &observed) {

@@ -6,13 +6,14 @@
 use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::{
-    HttpApi, HttpApiKind, Layout, Listener, ListenerAuthenticationType, ListenerType,
+    AnonymousAccess, HttpApi, HttpApiKind, Layout, Listener, ListenerAuthenticationType,
+    ListenerType,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 
 use super::history::History;
-use super::resources::pod::CONFIG;
+use super::resources::pod::{CONFIG, anonymous_access};
 use super::resources::{DRAINED, LEAVING, http_apis, listeners};
 use super::spec::{Pool, Spec};
 use super::state::observed::Observed;
@@ -27,7 +28,11 @@ pub(super) fn served(requested: &Spec, history: &History, observed: &Observed) -
     let listeners = files.listeners(&admitted.listeners);
     let http_apis = admitted.http_apis.iter().filter_map(|api| files.http_api(api, &listeners));
     let new_defaults = || TopicDefaults::for_spec(&admitted.config, requested.brokers());
+    let is_limited = |access| access == Some(AnonymousAccess::Limited);
+    let mut pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
     Served {
+        limits_anonymous: is_limited(admitted.pods_anonymous_access())
+            && pods.all(|pod| is_limited(anonymous_access(pod))),
         http_apis: http_apis.collect(),
         listeners,
         pools: pools(requested, observed),

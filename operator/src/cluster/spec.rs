@@ -14,10 +14,10 @@ use std::ops::{Deref, DerefMut};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    APPROVE, Adoption, Authorization, AutoExpand, BalancingMode, Console, DefaultUserQuotas,
-    Extensions, HttpApi, ImagePullPolicy, Layout, Listener, ListenerAuthentication, ListenerType,
-    Maintenance, NetworkPolicyMode, NodePool, PodMetadata, RestorePhase, Role, Rollout,
-    SelfHealing, ServiceMetadata,
+    APPROVE, Adoption, AnonymousAccess, Authorization, AutoExpand, BalancingMode, Console,
+    DefaultUserQuotas, Extensions, HttpApi, ImagePullPolicy, Layout, Listener,
+    ListenerAuthentication, ListenerType, Maintenance, NetworkPolicyMode, NodePool, PodMetadata,
+    RestorePhase, Role, Rollout, SelfHealing, ServiceMetadata,
 };
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -317,7 +317,17 @@ impl Spec {
         self
     }
 
-    /// Whether listeners without authentication give full access.
+    /// Whether listeners with and without authentication coexist.
+    pub(crate) fn has_mixed_listeners(&self) -> bool {
+        Listener::are_mixed(&self.listeners)
+    }
+
+    /// The `anonymousAccess` of the pods, from which a listener may be withheld.
+    pub(crate) fn pods_anonymous_access(&self) -> Option<AnonymousAccess> {
+        self.anonymous_access.filter(|_| self.has_mixed_listeners())
+    }
+
+    /// Whether listeners without authentication are exempt from ACLs.
     pub(crate) fn trusts_anonymous(&self) -> bool {
         self.authorization.as_ref().is_none_or(Authorization::trusts_anonymous)
     }
@@ -487,6 +497,7 @@ fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
             .to_owned(),
         plaintext_nodes: false,
         runs_links: true,
+        anonymous_access: spec.effective_anonymous_access(),
         authorization: spec.effective_authorization(),
     }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 
 use barnabas_crds::cluster::DefaultUserQuotasStatus;
-use k8s_openapi::api::networking::v1::NetworkPolicyEgressRule;
+use k8s_openapi::api::networking::v1::{NetworkPolicyEgressRule, NetworkPolicyPeer};
 
 use super::disruption_budget::Budget;
 use super::remembered::Remembered;
@@ -34,6 +34,8 @@ pub(crate) struct Target {
     pub initial_metadata_version: Option<String>,
     /// Egress rules of the NetworkPolicy, if other policies restrict the pods' egress.
     pub egress: Option<Vec<NetworkPolicyEgressRule>>,
+    /// The peers that may read metrics, if tenants restrict them.
+    pub metrics_peers: Option<Vec<NetworkPolicyPeer>>,
     /// Whether the controller quorum has been bootstrapped.
     pub quorum_formed: bool,
     /// `controller.quorum.voters`, until an adopted quorum is known to be dynamic.
@@ -81,6 +83,7 @@ impl Target {
             rollout_outcome: remembered.rollout_outcome,
             initial_metadata_version: None,
             egress: None,
+            metrics_peers: None,
             quorum_formed: remembered.quorum_formed,
             static_voters: None,
             voters: controllers.into_iter().take(scaling.quorum_size).collect(),

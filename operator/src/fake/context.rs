@@ -55,7 +55,9 @@ pub(crate) async fn listed_tenants(api: &FakeApi) -> (Arc<Tenants>, Writer<Kafka
     let (client, key) = (api.client(), cluster_key());
     let listed = tenants.grants(&client, &key, BTreeSet::from(["shop".to_owned()])).map(drop);
     let (watched, unused) = (Arc::clone(&tenants), Tenants::new().1);
-    Box::pin(crate::tenant::run(client.clone(), &[None], watched, unused, listed)).await.unwrap();
+    Box::pin(crate::tenant::run(client.clone(), &[None], watched, unused, None, listed))
+        .await
+        .unwrap();
     (tenants, writer)
 }
 

@@ -8,8 +8,9 @@ reasons! {
             "The rules are enforced.";
         [OpenListener]:
             "The rules are enforced on resources, but **clients of a listener without \
-             `authentication` have full access**.",
-            "[Replace that listener](../security/tls.md).";
+             `authentication` have full access**, because no listener has `authentication` or \
+             `anonymousAccess` is not `Limited` on all nodes.",
+            "[Replace or limit that listener](../security/network.md#open-listeners).";
         NoNamespace:
             "`namespaceSelector` names a namespace that does not exist or lacks a required label.",
             "Create or label the namespace, or correct the selector.";
@@ -94,6 +95,9 @@ reasons! {
         AllNamespaces:
             "`namespaceSelector` is empty, so it selects every namespace.",
             "Set a selector.";
+        MetricsExposed:
+            "`namespaceSelector` matches every namespace, so none is kept off the metrics ports.",
+            "Set the chart value `monitoring.scraperNamespaces`.";
         NamespaceTaken:
             "A KafkaTenant whose name sorts earlier selects the same namespace.",
             "Narrow one of the selectors.";

@@ -9,17 +9,19 @@ use std::time::Duration;
 use barnabas_crds::{KafkaTenant, KafkaTenantStatus};
 use futures::{FutureExt, TryStreamExt};
 use jiff::Timestamp;
-use kube::api::Api;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::api::{Api, Patch, PatchParams};
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::watcher::{self, Event};
 use kube::{Client, ResourceExt};
+use serde_json::{Value, json};
 use tokio::time::{Instant, interval_at};
 
 use super::namespaces::Namespaces;
 use super::registry::Tenants;
 use super::status::{ObservedTenant, status};
 use super::warning::Warning;
-use super::{diagnostics, enforcement};
+use super::{diagnostics, enforcement, metrics_access};
 use crate::condition::without_transition_times;
 use crate::event::error_text;
 use crate::k8s::patch;
@@ -30,8 +32,43 @@ use crate::key::ClusterKey;
 const STATUS_EVERY: Duration = Duration::from_secs(5);
 /// Maximum number of namespaces per cluster that are read only because a selector names them.
 const NAMED_MAX: usize = 256;
+/// Interval at which an unchanged [`OwnPolicy`] is written again, in case it was replaced.
+const POLICY_EVERY: Duration = Duration::from_secs(60);
 
-/// Keeps `tenants` up to date until `stop` completes.
+/// The chart's NetworkPolicy for the operator's metrics port. The chart cannot know the tenants, so
+/// it leaves the ingress rule to the operator.
+pub(crate) struct OwnPolicy {
+    api: Api<NetworkPolicy>,
+    name: String,
+    port: u16,
+    written: Option<(Value, Instant)>,
+}
+
+impl OwnPolicy {
+    pub(crate) fn new(client: Client, namespace: &str, name: String, port: u16) -> Self {
+        Self { api: Api::namespaced(client, namespace), name, port, written: None }
+    }
+
+    async fn update(&mut self, tenants: &Tenants) {
+        let mut rule = json!({"ports": [{"port": self.port, "protocol": "TCP"}]});
+        if let Some(peers) = tenants.metrics_peers(None).await {
+            rule["from"] = json!(peers);
+        }
+        let patch = json!({"spec": {"ingress": [rule]}});
+        if self.written.as_ref().is_some_and(|it| it.0 == patch && it.1.elapsed() < POLICY_EVERY) {
+            return;
+        }
+        match self.api.patch(&self.name, &PatchParams::default(), &Patch::Merge(&patch)).await {
+            Ok(_) => self.written = Some((patch, Instant::now())),
+            Err(error) => {
+                let (name, error) = (&self.name, error_text(&error));
+                tracing::warn!(name, error, "failed to update the NetworkPolicy for metrics");
+            }
+        }
+    }
+}
+
+/// Keeps `tenants` and `policy` up to date until `stop` completes.
 ///
 /// # Errors
 ///
@@ -41,6 +78,7 @@ pub(crate) async fn run(
     namespaces: &[Option<String>],
     tenants: Arc<Tenants>,
     writer: Writer<KafkaTenant>,
+    mut policy: Option<OwnPolicy>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
     let scopes = namespaces.iter().map(|scope| (scope.clone(), ready(()).boxed())).collect();
@@ -62,7 +100,13 @@ pub(crate) async fn run(
                 Some(_) => {}
                 None => return Ok(()),
             },
-            _ = ticks.tick() => write_statuses(&client, &tenants, namespaces, &mut named).await,
+            _ = ticks.tick() => {
+                tenants.announce_selectors();
+                if let Some(policy) = &mut policy {
+                    Box::pin(policy.update(&tenants)).await;
+                }
+                write_statuses(&client, &tenants, namespaces, &mut named).await;
+            }
         }
     }
 }
@@ -104,6 +148,7 @@ async fn write_statuses(
                 &enforced,
             ));
         }
+        warnings.extend(metrics_access::warning(tenant, tenants.scrapers()));
         let observed =
             ObservedTenant { cluster, watched, lacks_namespace, namespaces: used, warnings };
         let mut status = status(tenant, observed, Timestamp::now());
@@ -155,4 +200,38 @@ fn is_same(a: &KafkaTenantStatus, b: &KafkaTenantStatus) -> bool {
         && a.enforced_namespaces == b.enforced_namespaces
         && a.effective_grant == b.effective_grant
         && without_transition_times(&a.conditions) == without_transition_times(&b.conditions)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::StreamExt;
+
+    use super::super::grant::tests::tenant;
+    use super::*;
+    use crate::fake::FakeApi;
+
+    #[tokio::test]
+    async fn new_tenant_closes_metrics_ports() {
+        let (api, (tenants, mut writer)) = (FakeApi::default(), Tenants::new());
+        let (kind, id) = ("networkpolicies", ("system", "scrapers"));
+        api.put(kind, id, json!({"metadata": {"name": "scrapers"}, "spec": {"podSelector": {}}}));
+        let mut policy = OwnPolicy::new(api.client(), id.0, id.1.to_owned(), 8080);
+        let mut changes = pin!(tenants.selector_changes());
+        let mut tick = async || {
+            tenants.announce_selectors();
+            policy.update(&tenants).await;
+            let peers = api.get(kind, id).unwrap()["spec"]["ingress"][0]["from"].take();
+            (changes.next().now_or_never().is_some(), api.writes(), peers)
+        };
+        tenants.mark_listed();
+        assert_eq!(tick().await, (true, 1, Value::Null));
+        assert_eq!(tick().await, (false, 1, Value::Null));
+
+        let shop = tenant("a", &json!({"namespaceSelector": {"matchLabels": {"team": "shop"}}}));
+        writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(shop)));
+        let others = json!([{"key": "team", "operator": "NotIn", "values": ["shop"]}]);
+        let peers =
+            json!([{"podSelector": {}}, {"namespaceSelector": {"matchExpressions": others}}]);
+        assert_eq!(tick().await, (true, 2, peers));
+    }
 }

@@ -8,8 +8,9 @@ use std::time::Duration;
 use barnabas_crds::cluster::ListenerAuthenticationType;
 use barnabas_crds::tenant::TenantUsage;
 use barnabas_crds::{KafkaTenant, KafkaTopic, KafkaUser};
-use futures::StreamExt;
+use futures::{Stream, StreamExt, stream};
 use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use kube::api::Api;
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::reflector::{self, Store};
@@ -22,7 +23,7 @@ use super::enforcement::Enforcement;
 use super::grant::{Grant, Grants, applies_to};
 use super::limits::{Amounts, UsageByTenant};
 use super::namespace_cache::{NamespaceInfo, NamespaceMap, is_namespace_name};
-use super::{overlap, reserved};
+use super::{metrics_access, overlap, reserved};
 use crate::event::error_text;
 use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
@@ -58,6 +59,10 @@ pub(crate) struct Tenants {
     pub store: Store<KafkaTenant>,
     clusters: OnceLock<Clusters>,
     topics: OnceLock<Store<KafkaTopic>>,
+    /// The namespaces that may read metrics even if they are tenants.
+    scrapers: OnceLock<Vec<String>>,
+    /// The cluster and selector of each tenant when [`Self::announce_selectors`] last ran.
+    selectors: watch::Sender<Option<BTreeSet<String>>>,
     is_listed: watch::Sender<bool>,
     listed_by: Instant,
     labels: Mutex<BTreeMap<String, CachedNamespace>>,
@@ -108,12 +113,14 @@ impl Tenants {
     pub(crate) fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
         let (store, writer) = reflector::store();
         let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LIST_TIMEOUT);
-        let (clusters, topics, labels, used, enforced) = Default::default();
+        let (clusters, topics, scrapers, selectors, labels, used, enforced) = Default::default();
         (
             Arc::new(Self {
                 store,
                 clusters,
                 topics,
+                scrapers,
+                selectors,
                 is_listed,
                 listed_by,
                 labels,
@@ -142,6 +149,46 @@ impl Tenants {
     /// Sets the KafkaTopic store.
     pub(crate) fn set_topics(&self, topics: &Store<KafkaTopic>) {
         self.topics.get_or_init(|| topics.clone());
+    }
+
+    /// Sets the namespaces of the metrics scrapers.
+    pub(crate) fn set_scrapers(&self, namespaces: &[String]) {
+        self.scrapers.get_or_init(|| namespaces.to_vec());
+    }
+
+    pub(super) fn scrapers(&self) -> &[String] {
+        self.scrapers.get().map_or_default(Vec::as_slice)
+    }
+
+    /// The peers that may read the metrics of a cluster, or without `key` those of all clusters.
+    /// `None` allows all. Fails closed if the tenants cannot be listed.
+    pub(crate) async fn metrics_peers(
+        &self,
+        key: Option<&ClusterKey>,
+    ) -> Option<Vec<NetworkPolicyPeer>> {
+        if !self.are_listed().await {
+            return Some(metrics_access::without_tenants(self.scrapers()));
+        }
+        let tenants = key.map_or_else(|| self.store.state(), |key| self.of_cluster(key));
+        metrics_access::peers(&tenants, self.scrapers())
+    }
+
+    /// Yields when [`Self::metrics_peers`] may have changed.
+    pub(crate) fn selector_changes(&self) -> impl Stream<Item = ()> + Send + Sync + use<> {
+        let next =
+            |mut it: watch::Receiver<_>| async { it.changed().await.ok().map(|()| ((), it)) };
+        stream::unfold(self.selectors.subscribe(), next)
+    }
+
+    /// Wakes [`Self::selector_changes`] if necessary.
+    pub(super) fn announce_selectors(&self) {
+        let all = self.store.state().into_iter().map(|it| {
+            let (cluster, selector) = (&it.spec.cluster_ref.name, &it.spec.namespace_selector);
+            let is_deleted = it.metadata.deletion_timestamp.is_some();
+            format!("{:?} {cluster} {selector} {is_deleted}", it.metadata.namespace)
+        });
+        let now = self.is_listed.borrow().then(|| all.collect());
+        self.selectors.send_if_modified(|before| std::mem::replace(before, now) != *before);
     }
 
     /// The topics of a cluster that a KafkaTopic of any namespace has taken over.

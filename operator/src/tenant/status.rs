@@ -90,12 +90,13 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
         1 => "used by 1 namespace".to_owned(),
         count => format!("used by {count} namespaces"),
     };
-    match cluster.open_listener() {
+    match cluster.listener_open_to_tenants() {
         None => Health::ready(Reason::Granted, used),
         Some(open) => {
             let message = format!(
                 "{used}, but not enforced on listener {open}, which has no authentication: move \
-                 its clients to an authenticated listener and remove it"
+                 the team's clients to an authenticated listener, then remove {open} or set \
+                 anonymousAccess: Limited in the KafkaCluster"
             );
             Health::ready(Reason::OpenListener, message)
         }
@@ -204,6 +205,14 @@ mod tests {
         let (ready, reason, message, _) = reported(&json!({}), observed(Some(&open), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "OpenListener"));
         assert!(message.contains("listener clients, which has no authentication"), "{message}");
+
+        for (access, expected) in [(json!(null), "Granted"), (json!("Full"), "OpenListener")] {
+            let mut mixed = resource();
+            let secure = "{name: a, port: 9093, tls: true, authentication: {type: tls}}";
+            mixed.spec.listeners.push(serde_yaml::from_str(secure).unwrap());
+            mixed.spec.anonymous_access = serde_json::from_value(access).unwrap();
+            assert_eq!(reported(&json!({}), observed(Some(&mixed.into()), ALL)).1, expected);
+        }
     }
 
     #[test]

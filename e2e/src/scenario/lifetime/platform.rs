@@ -24,7 +24,8 @@ const NOTES: &str = "audit.notes";
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: users, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";
-const FEATURES: &str = "  console: {listener: users}
+const FEATURES: &str = "  anonymousAccess: Full
+  console: {listener: users}
   config:
     offsets.topic.num.partitions: 3
     transaction.state.log.num.partitions: 3

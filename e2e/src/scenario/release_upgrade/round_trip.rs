@@ -47,7 +47,8 @@ impl<'a> Rollouts<'a> {
     fn upgrade_and_opt_out(&mut self) -> Result<()> {
         let (fixture, brokers) = (self.fixture, Brokers::new(self.fixture, CLUSTER));
         let image = install_next(fixture)?;
-        fixture.patch_spec(CLUSTER, &json!({"config": {DURABLE_ACKS: "false"}}))?;
+        let spec = json!({"config": {DURABLE_ACKS: "false"}, "anonymousAccess": "Full"});
+        fixture.patch_spec(CLUSTER, &spec)?;
         self.await_image(&image)?;
         fixture.kubernetes.until("the brokers have opted out", READY_TIMEOUT, || {
             Ok(brokers.query(|it| it.cluster_config(DURABLE_ACKS))?.as_deref() == Some("false"))

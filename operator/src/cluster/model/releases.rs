@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use barnabas_crds::cluster::AnonymousAccess;
+use k8s_openapi::api::core::v1::PodSpec;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -10,7 +12,7 @@ use super::operator::Model;
 use super::world::World;
 use crate::cluster::fixtures::{ID, resource};
 use crate::cluster::resources::ADMITTED;
-use crate::cluster::resources::pod::CONFIG;
+use crate::cluster::resources::pod::{CONFIG, anonymous_access};
 
 /// The objects of a cluster without TLS, as each release rendered them.
 const SNAPSHOTS: [&str; 5] = [
@@ -116,11 +118,52 @@ fn brokers_mount_credentials_with_first_link_or_next_image() {
 
 #[test]
 fn failed_image_restarts_only_its_canary() {
-    let mut model = without_links();
+    fails_and_restarts_only_canary(without_links());
+}
+
+fn fails_and_restarts_only_canary(mut model: Model) {
     model.edit("image: 'broker:typo'");
     model.until("the rollback", |it| it.resource()["status"]["rollout"]["phase"] == "RolledBack");
     model.edit("image: 'broker:1.0.0'");
     model.settle();
     let restarted = model.world().restarted.clone();
     assert!(restarted.iter().all(|id| *id == restarted[0]), "{restarted:?}");
+}
+
+const MIXED: &str = "listeners: [{name: clients, port: 9092}, \
+    {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}]";
+
+fn has_access(model: &Model, expected: Option<AnonymousAccess>) -> bool {
+    all_pods(model, |it| anonymous_access(&PodSpec::deserialize(&it["spec"]).unwrap()) == expected)
+}
+
+#[test]
+fn open_listener_is_limited_with_next_image_or_on_request() {
+    let mut start = Model::start(World::new(0), "nodePools: [{name: a, replicas: 3}]");
+    start.edit(MIXED);
+    start.settle();
+    assert!(has_access(&start, Some(AnonymousAccess::Limited)));
+    // As release 0.5.0 recorded the settings.
+    for kind in [SETS, "configmaps"] {
+        let mut world = start.world();
+        let admitted = annotation(world.api.get(kind, "events-a").unwrap(), ADMITTED);
+        let admitted = admitted.replace(r#""anonymous_access":"Limited","#, "");
+        let patch = json!({"metadata": {"annotations": {ADMITTED: admitted}}});
+        world.api.patch(kind, "events-a", &patch);
+    }
+    start.settle();
+    start.world().restarted.clear();
+    for (edit, expected, restarts) in [
+        ("anonymousAccess: Full", None, 0),
+        ("anonymousAccess: Limited", Some(AnonymousAccess::Limited), 3),
+        ("image: 'broker:1.0.1'", Some(AnonymousAccess::Limited), 3),
+        ("image: 'broker:1.0.1', anonymousAccess: Full", Some(AnonymousAccess::Full), 3),
+    ] {
+        let mut model = start.fork();
+        model.edit(edit);
+        model.settle();
+        assert!(has_access(&model, expected), "{edit}");
+        assert_eq!(model.world().restarted.len(), restarts, "{edit}");
+    }
+    fails_and_restarts_only_canary(start);
 }

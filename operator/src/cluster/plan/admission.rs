@@ -4,6 +4,7 @@
 //! source of [`Admitted`], which all planning starts from.
 
 mod addresses;
+mod anonymous;
 pub(crate) mod bucket;
 pub(crate) mod checks;
 mod links;
@@ -139,8 +140,9 @@ impl Admission<'_> {
     fn run(&mut self, requested: &Spec) -> Result<Admitted, PendingCheck> {
         let observed = &self.state.observed;
         let mut spec = bucket::keep_retention(self.validate(requested), self.history, observed);
-        spec.runs_links =
-            links::are_mounted(&spec, self.history.admitted(&spec).as_ref(), observed);
+        let before = self.history.admitted(&spec);
+        spec.runs_links = links::are_mounted(&spec, before.as_ref(), observed);
+        spec.anonymous_access = anonymous::access(self.resource, &spec, before.as_ref(), observed);
         if self.holds.blocks() != Blocks::Edits && self.hibernates(&spec) {
             return Ok(Admitted { hibernates: true, ..Admitted::of(self.resource, spec) });
         }
@@ -225,7 +227,9 @@ impl Admission<'_> {
         let Some(mut spec) = self.history.rolled_back(&admitted, &admitted.request) else {
             return admitted;
         };
-        spec.runs_links &= links::are_mounted(&spec, Some(&admitted), &self.state.observed);
+        let observed = &self.state.observed;
+        spec.runs_links &= links::are_mounted(&spec, Some(&admitted), observed);
+        spec.anonymous_access = anonymous::access(self.resource, &spec, Some(&admitted), observed);
         Admitted { certified: Box::new(spec.clone()), spec: Box::new(spec), ..admitted }
     }
 

@@ -49,6 +49,7 @@ pub(super) fn desired_state(spec: &Spec, state: &ClusterState) -> Result<Desired
     target.budget = budget::desired(&target, state);
     target.demoted = healing::demoted(&target, state);
     target.egress = egress::rules(&target, &observed.egress, &observed.pods);
+    target.metrics_peers.clone_from(&observed.metrics_peers);
     target.closed_ports = http_apis::closed_ports(&target, observed);
     target.client_hold = client_hold::desired(spec, &target, state);
     config_files::pin(&mut target, observed);

@@ -3,13 +3,13 @@
 //! Certificates, CAs and credentials change without a restart, so only listeners and HTTP APIs
 //! matter here.
 
-use barnabas_crds::cluster::HttpApiKind;
-use k8s_openapi::api::core::v1::PodTemplateSpec;
+use barnabas_crds::cluster::{AnonymousAccess, HttpApiKind};
+use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec};
 
 use super::pod_change::{Properties, properties};
 use crate::cluster::resources::console;
 use crate::cluster::resources::listeners::is_for_clients;
-use crate::cluster::resources::pod::template;
+use crate::cluster::resources::pod::{anonymous_access, template};
 use crate::cluster::spec::Pool;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
@@ -34,8 +34,17 @@ pub(super) fn is_requested(target: &Target, observed: &Observed) -> bool {
 
 fn restricts_pods(template: &PodTemplateSpec, pool: &Pool, observed: &Observed) -> bool {
     let Some(new) = template.metadata.as_ref().and_then(properties) else { return false };
-    let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
-    pods.filter_map(|pod| properties(&pod.metadata)).any(|old| revokes(&old, &new))
+    let mut pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
+    pods.any(|pod| {
+        properties(&pod.metadata).is_some_and(|old| revokes(&old, &new))
+            || ends_full_access(pod.spec.as_ref(), template.spec.as_ref())
+    })
+}
+
+/// The limits that come with an upgrade do not count, or it would bypass `spec.maintenance`.
+pub(super) fn ends_full_access(old: Option<&PodSpec>, new: Option<&PodSpec>) -> bool {
+    [old, new].map(|it| anonymous_access(it?))
+        == [Some(AnonymousAccess::Full), Some(AnonymousAccess::Limited)]
 }
 
 pub(super) fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {
@@ -100,5 +109,15 @@ mod tests {
         assert!(!revokes(&[other], &[scram, other]));
         assert!(!revokes(&[scram], &[open]));
         assert!(!revokes(&[open], &["{name: a, port: 9094}"]));
+
+        let [limited, full, earlier] =
+            [Some(AnonymousAccess::Limited), Some(AnonymousAccess::Full), None].map(|access| {
+                let mut target = with(&[scram, other]);
+                target.anonymous_access = access;
+                target
+            });
+        assert!(is_due(&limited, &before_roll(&full, &limited)));
+        assert!(!is_due(&full, &before_roll(&limited, &full)));
+        assert!(!is_due(&limited, &before_roll(&earlier, &limited)));
     }
 }

@@ -43,6 +43,7 @@ nodePools:
 /// As release 0.5.0 ran a cluster by default.
 fn without_links(mut target: Target) -> Target {
     target.runs_links = false;
+    target.anonymous_access = None;
     target
 }
 

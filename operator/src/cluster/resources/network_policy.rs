@@ -34,7 +34,7 @@ pub(super) fn build(target: &Target) -> NetworkPolicy {
     rules.extend(limited.into_iter().map(|it| rule(&allowed_ports(target, it), Some(peers(it)))));
     rules.extend(console_rule(target));
     rules.extend([
-        rule(&[HTTP_PORT], Some(vec![any_pod()])),
+        metrics_rule(target),
         rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(target)])),
         rule(&[CONTROLLER_PORT], Some(vec![brokers])),
     ]);
@@ -61,7 +61,7 @@ fn beside_strimzi(target: &Target) -> NetworkPolicy {
             pod_selector: Some(LabelSelector { match_labels, match_expressions: None }),
             policy_types: Some(vec!["Ingress".to_owned()]),
             ingress: Some(vec![
-                rule(&[HTTP_PORT], Some(vec![any_pod()])),
+                metrics_rule(target),
                 rule(&[REPLICATION_PORT], Some(vec![operator(target)])),
             ]),
             egress: None,
@@ -79,6 +79,14 @@ pub(crate) fn console_peers(target: &Target) -> Option<Vec<NetworkPolicyPeer>> {
         common.retain(|peer| other.contains(peer));
         common
     })
+}
+
+fn metrics_rule(target: &Target) -> NetworkPolicyIngressRule {
+    let peers = match &target.metrics_peers {
+        Some(peers) => peers.iter().cloned().chain([operator(target)]).collect(),
+        None => vec![any_pod()],
+    };
+    rule(&[HTTP_PORT], Some(peers))
 }
 
 fn console_rule(target: &Target) -> Option<NetworkPolicyIngressRule> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use barnabas_crds::cluster::AnonymousAccess;
 use k8s_openapi::api::core::v1::{
     Affinity, ConfigMapKeySelector, Container, ContainerPort, DownwardAPIVolumeFile,
     DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, ObjectFieldSelector, Pod,
@@ -52,6 +53,8 @@ const STATIC_VOTERS: &str = "STATIC_VOTERS";
 const VOTERS: &str = "INITIAL_CONTROLLERS";
 /// Environment variable with the token of the client hold.
 pub(crate) const HOLD_VARIABLE: &str = "BARNABAS_HOLD_TOKEN";
+/// Not a config, with which release 0.5.0 would fail to start.
+const ANONYMOUS_VARIABLE: &str = "BARNABAS_ANONYMOUS_ACCESS";
 const CONFIG_VOLUME: &str = "config";
 const CONFIG_MOUNT: &str = "/etc/barnabas";
 const CONFIG_FILE: &str = "server.properties";
@@ -188,6 +191,14 @@ pub(crate) fn runs_links(pod: &Pod) -> bool {
     containers.flat_map(|it| it.env.iter().flatten()).any(|it| it.name == LINKS_VARIABLE)
 }
 
+/// The `anonymousAccess` with which a pod's node starts.
+pub(crate) fn anonymous_access(pod: &PodSpec) -> Option<AnonymousAccess> {
+    let node = pod.containers.iter().find(|it| it.name == image::CONTAINER)?;
+    let variable = node.env.iter().flatten().find(|it| it.name == ANONYMOUS_VARIABLE)?;
+    let all = [AnonymousAccess::Limited, AnonymousAccess::Full];
+    all.into_iter().find(|it| variable.value.as_deref() == Some(it.name()))
+}
+
 /// Whether a pod's broker waits for the annotation with its rack.
 pub(crate) fn waits_for_rack(pod: &Pod) -> bool {
     let volumes = pod.spec.as_ref().and_then(|spec| spec.volumes.as_ref());
@@ -311,6 +322,11 @@ fn environment(target: &Target, pool: &Pool) -> Vec<EnvVar> {
     }));
     if target.runs_links && pool.broker {
         let (name, value) = (LINKS_VARIABLE.to_owned(), Some(LINKS_MOUNT.to_owned()));
+        variables.push(EnvVar { name, value, value_from: None });
+    }
+    // Controllers authorize forwarded requests.
+    if let Some(access) = target.pods_anonymous_access() {
+        let (name, value) = (ANONYMOUS_VARIABLE.to_owned(), Some(access.name().to_owned()));
         variables.push(EnvVar { name, value, value_from: None });
     }
     if let Some(hold) = target.client_hold.as_ref().filter(|_| pool.broker && pool.replicas > 0) {

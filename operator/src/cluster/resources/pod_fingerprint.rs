@@ -4,8 +4,8 @@
 //! Names are literals, except within Kubernetes' own types. New fields must be omitted when unset.
 
 use barnabas_crds::cluster::{
-    Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerType, PodMetadata,
-    PodTemplate, Resources,
+    AnonymousAccess, Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerType,
+    PodMetadata, PodTemplate, Resources,
 };
 use serde_json::{Value, json};
 
@@ -40,6 +40,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
     text.extend(target.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));
     text.extend((target.runs_links && pool.broker).then_some("links"));
+    text.extend(target.pods_anonymous_access().map(AnonymousAccess::name));
     text.extend(target.authorization.as_ref().map(|it| json!(it).to_string()));
     fingerprint::compute(&text)
 }

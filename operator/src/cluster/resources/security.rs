@@ -229,7 +229,8 @@ pub(super) fn issuer_file(listener: &str) -> String {
 }
 
 /// Returns `super.users`: the nodes, the operator and those of `authorization`. Without that field,
-/// includes `User:ANONYMOUS` while a listener has no authentication.
+/// includes `User:ANONYMOUS` while a listener has no authentication. `anonymousAccess` overrides
+/// that entry.
 fn super_users(target: &Target) -> String {
     let mut users = target.layout.super_users(&target.name);
     if let Some(authorization) = &target.authorization {

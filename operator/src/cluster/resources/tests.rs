@@ -312,6 +312,18 @@ fn denies_internal_ports_to_other_namespaces() {
 }
 
 #[test]
+fn tenants_restrict_metrics_port() {
+    let mut target = three_node_cluster();
+    target.metrics_peers = serde_json::from_value(json!([{"podSelector": {}}])).unwrap();
+    let rendered = build(&target);
+    let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
+    let rules = policy.value["spec"]["ingress"].as_array().unwrap();
+    let from = |port: i32| &rules.iter().find(|it| it["ports"][0]["port"] == port).unwrap()["from"];
+    let operator = &from(9091)[1];
+    assert_eq!(*from(8080), json!([{"podSelector": {}}, operator]));
+}
+
+#[test]
 fn allows_operator_by_label_if_namespace_is_unknown() {
     let mut target = three_node_cluster();
     target.operator_namespace = None;

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::cluster::{Authorization, HttpApi, Listener, PodTemplate, Resources};
+use barnabas_crds::cluster::{
+    AnonymousAccess, Authorization, HttpApi, Listener, PodTemplate, Resources,
+};
 use barnabas_crds::config::Configs;
 use k8s_openapi::api::core::v1::LocalObjectReference;
 use serde::{Deserialize, Serialize};
@@ -38,6 +40,9 @@ pub(crate) struct SharedSettings {
     /// Whether brokers mount the credentials of cluster links.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub runs_links: bool,
+    /// `None` if it has no effect, or if the nodes have yet to be told. They then give full access.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anonymous_access: Option<AnonymousAccess>,
     /// Set exactly in Strimzi's layout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authorization: Option<Authorization>,

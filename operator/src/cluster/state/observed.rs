@@ -8,6 +8,7 @@ use barnabas_crds::cluster::NodePool;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
 use serde::Deserialize;
@@ -49,6 +50,8 @@ pub(crate) struct Observed {
     /// Objects that admission mutates on every apply, by kind and name. Reapplying has no effect.
     pub converged: BTreeSet<(String, String)>,
     pub egress: EgressInputs,
+    /// The peers that may read metrics, if tenants restrict them. Never cached.
+    pub metrics_peers: Option<Vec<NetworkPolicyPeer>>,
     /// Whether the cluster has a KafkaClusterLink that has not ended.
     pub has_links: bool,
     /// Restarted pods whose DNS records are stale. Never cached.

@@ -2,7 +2,7 @@
 //!
 //! Helm drops a misspelt field with only a warning, so the status states what is in effect.
 
-use barnabas_crds::cluster::{Listener, ListenerAuthenticationType};
+use barnabas_crds::cluster::{AnonymousAccess, Listener, ListenerAuthenticationType};
 
 use crate::cluster::target::Target;
 
@@ -10,7 +10,17 @@ use crate::cluster::target::Target;
 #[must_use]
 pub(crate) fn open_to(target: &Target, listener: &Listener) -> String {
     let Some(authentication) = &listener.authentication else {
-        let limit = if target.trusts_anonymous() { "" } else { ", with the ACLs of ANONYMOUS" };
+        let limit = match target.pods_anonymous_access() {
+            Some(AnonymousAccess::Limited) => {
+                ", except for tenants' names and administration, which need anonymousAccess: Full"
+            }
+            Some(AnonymousAccess::Full) => ", with full access because of anonymousAccess: Full",
+            None if !target.trusts_anonymous() => ", with the ACLs of ANONYMOUS",
+            None if target.has_mixed_listeners() && target.authorization.is_none() => {
+                ", with full access until anonymousAccess applies with the next image"
+            }
+            None => "",
+        };
         return format!("everybody{limit}");
     };
     let users = format!("KafkaUsers with {}", authentication.type_.name());

@@ -238,7 +238,8 @@ async fn network_policy(
 ) -> Result<(), Health> {
     let names = target.pods.names;
     if target.cluster.1.manages_network_policies() {
-        let policy = objects::network_policy(parent, &target.pods);
+        let scrapers = context.tenants.metrics_peers(Some(target.cluster.0)).await;
+        let policy = objects::network_policy(parent, &target.pods, scrapers);
         return parent.ensure(&context.client, policy).await.map(drop);
     }
     let (api, name) = (

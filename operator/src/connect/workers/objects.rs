@@ -107,8 +107,12 @@ pub(super) fn disruption_budget(parent: &Parent, names: &ConnectNames) -> PodDis
 }
 
 /// Allows only the workers and the operator. The operator's pods are selected in any namespace if
-/// its own is unknown. The metrics port is open to all.
-pub(super) fn network_policy(parent: &Parent, pods: &Pods<'_>) -> NetworkPolicy {
+/// its own is unknown. The metrics port is open to `scrapers`, or else to all.
+pub(super) fn network_policy(
+    parent: &Parent,
+    pods: &Pods<'_>,
+    scrapers: Option<Vec<NetworkPolicyPeer>>,
+) -> NetworkPolicy {
     let (names, operator_namespace) = (pods.names, pods.defaults.operator_namespace.as_deref());
     let labelled = |name: &str, value: &str| LabelSelector {
         match_labels: Some([(name.to_owned(), value.to_owned())].into()),
@@ -127,7 +131,7 @@ pub(super) fn network_policy(parent: &Parent, pods: &Pods<'_>) -> NetworkPolicy 
         NetworkPolicyIngressRule { from, ports }
     };
     let mut rules = vec![rule(REST_PORT.into(), Some(vec![workers, operator]))];
-    rules.extend(pods.connect.spec.metrics.as_ref().map(|_| rule(METRICS_PORT, None)));
+    rules.extend(pods.connect.spec.metrics.as_ref().map(|_| rule(METRICS_PORT, scrapers)));
     let spec = NetworkPolicySpec {
         pod_selector: Some(selector(names)),
         policy_types: Some(vec!["Ingress".to_owned()]),

@@ -170,8 +170,9 @@ impl Node {
             self.security.tenants.apply(&image.tenants, &self.monitoring.metrics.tenants);
         }
         // Apply ACLs early, because opening logs may be slow.
+        self.security.authorizer.apply_tenants(image);
         self.security.authorizer.apply(&image.acls);
-        if changes.acls {
+        if changes.acls || changes.tenants {
             self.replicas.sessions.lock().unpoisoned().acls_changed();
         }
         self.replicas.observe_restarts(image, self.clock.monotonic_ms());

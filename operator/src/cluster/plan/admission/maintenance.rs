@@ -69,7 +69,9 @@ fn restarts(
         let (before, after) = (template(old, old_pool), template(new, pool));
         let configs =
             (properties(before.metadata.as_ref()?)?, properties(after.metadata.as_ref()?)?);
-        if revocation::revokes(&configs.0, &configs.1) {
+        if revocation::revokes(&configs.0, &configs.1)
+            || revocation::ends_full_access(before.spec.as_ref(), after.spec.as_ref())
+        {
             return None;
         }
         let why = match (before == after, old.image == new.image, configs.0 == configs.1) {

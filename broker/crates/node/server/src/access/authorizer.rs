@@ -2,8 +2,9 @@
 
 use std::fmt::Debug;
 
+use barnabas_metadata::Image;
 use barnabas_metadata::image::AclsImage;
-use barnabas_security::{Operation, Requester, Resource, ResourceType};
+use barnabas_security::{Operation, Principal, Requester, Resource, ResourceType};
 
 /// Authorizes operations. Handlers call it for every resource in a request.
 pub trait Authorizer: Debug + Send + Sync {
@@ -33,6 +34,11 @@ pub trait Authorizer: Debug + Send + Sync {
         resource_type: ResourceType,
     ) -> bool;
 
+    /// Whether the principal has the limited access of an open listener instead of its ACLs.
+    fn is_limited(&self, _: &Principal) -> bool {
+        false
+    }
+
     /// Whether this authorizer uses ACLs, which enables the ACL APIs.
     fn has_acls(&self) -> bool;
 
@@ -43,6 +49,9 @@ pub trait Authorizer: Debug + Send + Sync {
 
     /// Applies the ACLs of a metadata image.
     fn apply(&self, acls: &AclsImage);
+
+    /// Applies the tenants of a metadata image.
+    fn apply_tenants(&self, _: &Image) {}
 }
 
 /// No access control: Kafka without `authorizer.class.name`.

@@ -78,6 +78,9 @@ pub struct BrokerConfig {
     pub bucket: Option<BucketConfig>,
     /// Access rules, if an authorizer is configured.
     pub access: Option<AccessRules>,
+    /// Whether unauthenticated clients are kept from tenants and administration. Not a setting,
+    /// because the operator passes it to releases that would reject one.
+    pub limits_anonymous: bool,
     protocols: BTreeMap<String, SecurityProtocol>,
     settings: Arc<Settings>,
 }
@@ -141,6 +144,7 @@ impl BrokerConfig {
             collector: collector(&settings)?,
             bucket: BucketConfig::read(&settings)?,
             access: access(&settings)?,
+            limits_anonymous: false,
             settings: Arc::new(settings),
         };
         config.check_hold()?;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use barnabas_metadata::LiveConfig;
 
 use crate::access::{
-    AllowAll, Authorizer, ClientQuotas, DelegationTokens, Operation, Quotas, Requester, Resource,
-    TenantAccounts,
+    AllowAll, Authorizer, ClientQuotas, DelegationTokens, LimitedAnonymous, Operation, Quotas,
+    Requester, Resource, TenantAccounts,
 };
 use crate::audit::Audit;
 use crate::config::SaslConfig;
@@ -43,6 +43,16 @@ impl Security {
             tokens: DelegationTokens::new(config),
             tls: Arc::default(),
         }
+    }
+
+    /// Keeps unauthenticated clients from the tenants' resources and from administration, whatever
+    /// the current authorizer allows them.
+    pub fn limit_anonymous(&mut self) {
+        self.authorizer = Arc::new(LimitedAnonymous::new(Arc::clone(&self.authorizer)));
+        self.audit.anonymous_hint = Some(
+            "a listener without authentication reaches no tenant's names and cannot administer: \
+             authenticate, or set spec.anonymousAccess: Full in the KafkaCluster",
+        );
     }
 
     /// Until the ACLs are loaded, brokers and clients are indistinguishable.
