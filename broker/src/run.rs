@@ -41,7 +41,8 @@ pub(crate) fn command(
     let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
     arguments.source.overrides.extend(properties);
-    let config = format::read(&arguments.source)?;
+    let mut config = format::read(&arguments.source)?;
+    config.limits_anonymous = arguments.anonymous_access.as_deref() == Some("Limited");
     let voters = InitialVoters::new(&arguments.voters, &config)?;
     if arguments.exclusive_volume {
         format::check_exclusive(machine.disk.as_ref(), &config)?;

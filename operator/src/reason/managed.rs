@@ -55,8 +55,8 @@ reasons! {
             "The user matches the spec.";
         OpenListener:
             "The user is ready, but **clients can bypass its ACLs** through a listener without \
-             `authentication`.",
-            "[Replace that listener](../security/tls.md).";
+             `authentication`. A tenant's user reports this only if that listener has full access.",
+            "[Replace that listener](../security/network.md#open-listeners).";
         WaitingForPassword:
             "The Secret in `passwordFrom` does not exist.",
             "Create it.";

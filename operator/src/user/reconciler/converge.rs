@@ -27,6 +27,7 @@ use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::ApiError;
+use crate::managed::ManagedResource;
 use crate::reason::Reason;
 use crate::tenant::TenancyDecisions;
 use crate::user::ownership::{self, Entity};
@@ -226,8 +227,12 @@ impl UserReconciler {
         cluster: &ClusterView,
     ) -> Vec<UserReport> {
         let now = Timestamp::now();
-        let open = cluster.open_listener();
         let report = |user: &User| {
+            let open = if user.resource.is_cross_namespace() {
+                cluster.listener_open_to_tenants()
+            } else {
+                cluster.open_listener()
+            };
             let rejection = tenancy::rejection(user, decisions);
             // A status that is not `Stalled` would exempt a rejected spec from the limits.
             let excluded = self.excluded(user, decisions);

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use barnabas_net::{ConnectionContext, LogRateLimiter};
 use barnabas_runtime::Unpoisoned;
 
-use crate::access::{Operation, Requester, Resource};
+use crate::access::{Operation, Principal, Requester, Resource};
 
 pub(crate) use request::{describe, errors};
 
@@ -33,6 +33,8 @@ pub(crate) struct Audit {
     auth_failures: Mutex<LogRateLimiter>,
     denials: Mutex<LogRateLimiter>,
     changes: Mutex<LogRateLimiter>,
+    /// Added to the denials of `User:ANONYMOUS`.
+    pub anonymous_hint: Option<&'static str>,
 }
 
 /// The request fields common to all audit entries.
@@ -51,6 +53,7 @@ impl Default for Audit {
             auth_failures: limiter(AUTH_FAILURES_MAX),
             denials: limiter(DENIALS_MAX),
             changes: limiter(CHANGES_MAX),
+            anonymous_hint: None,
         }
     }
 }
@@ -92,6 +95,7 @@ impl Audit {
             operation = ?operation,
             resource_type = ?resource.resource_type(),
             resource = name(resource.name()),
+            hint = self.anonymous_hint.filter(|_| *requester.principal == Principal::anonymous()),
             left_out,
             "refused"
         );

@@ -59,12 +59,14 @@ pub(super) fn describe(
 }
 
 /// Whether the principal may describe a resource only through
-/// [`TenantOption::AllowBrokerConfigs`]. A Deny ACL overrides that option.
+/// [`TenantOption::AllowBrokerConfigs`], which open listeners also have. A Deny ACL overrides that
+/// option.
 pub(super) fn is_limited_view(ctx: &RequestContext, image: &Image, resource_type: i8) -> bool {
     let principal = &ctx.principal;
     let tenant = || image.tenants.of_principal(principal.name(), principal.groups());
     resource_type == ConfigResourceType::Broker.value()
-        && tenant().is_some_and(|it| it.has(TenantOption::AllowBrokerConfigs))
+        && (tenant().is_some_and(|it| it.has(TenantOption::AllowBrokerConfigs))
+            || ctx.security().authorizer.is_limited(principal))
         && ctx.is_unspecified(Operation::DescribeConfigs)
 }
 
