@@ -36,6 +36,8 @@ pub(crate) struct Audit {
     logins: Mutex<LogRateLimiter>,
     denials: Mutex<LogRateLimiter>,
     changes: Mutex<LogRateLimiter>,
+    /// Added to the denials of `User:ANONYMOUS`.
+    pub anonymous_hint: Option<&'static str>,
 }
 
 /// The request fields common to all audit entries.
@@ -55,6 +57,7 @@ impl Default for Audit {
             logins: Mutex::new(LogRateLimiter::new(1).with_window_ms(LOGINS_WINDOW_MS)),
             denials: limiter(DENIALS_MAX),
             changes: limiter(CHANGES_MAX),
+            anonymous_hint: None,
         }
     }
 }
@@ -112,6 +115,7 @@ impl Audit {
             operation = ?operation,
             resource_type = ?resource.resource_type(),
             resource = name(resource.name()),
+            hint = self.anonymous_hint.filter(|_| *requester.principal == Principal::anonymous()),
             left_out,
             "refused"
         );
