@@ -1,6 +1,7 @@
 //! Administrative operations and reports that several commands share.
 
 pub(crate) mod acls;
+pub(crate) mod brokers;
 pub(crate) mod configs;
 pub(crate) mod credentials;
 pub(crate) mod extensions;

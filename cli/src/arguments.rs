@@ -10,6 +10,7 @@ use crate::commands::adopt::Adopt;
 use crate::commands::backup::BackupCommand;
 use crate::commands::bench::BenchCommand;
 use crate::commands::config::ConfigCommand;
+use crate::commands::connections::ConnectionCommand;
 use crate::commands::connector::ConnectorCommand;
 use crate::commands::consume::Consume;
 use crate::commands::feature::FeatureCommand;
@@ -58,7 +59,7 @@ pub(crate) struct Arguments {
 pub(crate) enum Command {
     /// Show broker and partition health.
     Status(Status),
-    /// Show topic throughput, consumer lag and tenant usage.
+    /// Show topic throughput, consumer lag, client traffic and tenant usage.
     #[command(subcommand)]
     Top(TopCommand),
     /// Serve a web UI for the cluster on localhost.
@@ -99,6 +100,9 @@ pub(crate) enum Command {
     /// Manage SCRAM users.
     #[command(subcommand)]
     User(UserCommand),
+    /// Show the clients that are connected to a Barnabas cluster.
+    #[command(subcommand)]
+    Connection(ConnectionCommand),
     /// Manage client quotas.
     #[command(subcommand)]
     Quota(QuotaCommand),
@@ -216,8 +220,16 @@ mod tests {
 
     #[test]
     fn monitoring_commands_accept_watch() {
-        let all =
-            ["status", "top topics", "top groups", "top tenants", "group list", "tenant usage"];
+        let all = [
+            "status",
+            "top topics",
+            "top groups",
+            "top tenants",
+            "top clients",
+            "connection list",
+            "group list",
+            "tenant usage",
+        ];
         for line in all.map(|command| format!("barnabas {command} --watch")) {
             let parsed = Arguments::try_parse_from(line.split(' '));
             assert!(parsed.is_ok(), "{line}: {parsed:?}");

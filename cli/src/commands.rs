@@ -6,6 +6,7 @@ pub(crate) mod adopt;
 pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod config;
+pub(crate) mod connections;
 pub(crate) mod connector;
 pub(crate) mod consume;
 pub(crate) mod feature;

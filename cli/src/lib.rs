@@ -50,9 +50,9 @@ use arguments::completion::{Names, command_line, complete, filter_candidates, sc
 use arguments::{Arguments, Command, tips};
 use commands::topic::TopicCommand;
 use commands::{
-    acl, adopt, backup, bench, config, connector, consume, feature, forward, group, import_kafka,
-    import_strimzi, link, mirror, nodes, partition, plan, produce, quota, rebalance, report,
-    schema, status, tenant, top, topic, transaction, ui, user, why,
+    acl, adopt, backup, bench, config, connections, connector, consume, feature, forward, group,
+    import_kafka, import_strimzi, link, mirror, nodes, partition, plan, produce, quota, rebalance,
+    report, schema, status, tenant, top, topic, transaction, ui, user, why,
 };
 use error::{Error, Result};
 use output::{Format, Report, Table};
@@ -169,9 +169,8 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Config(command) => config::run(&cluster().await?, command).await,
         Command::Acl(command) => acl::run(&cluster().await?, command).await,
         Command::User(command) => user::run(&arguments.connection, command).await,
-        Command::Bench(command) => {
-            bench::run(&arguments.connection.connector().await?, command).await
-        }
+        Command::Connection(it) => connections::run(&cluster().await?, it, arguments.output).await,
+        Command::Bench(it) => bench::run(&arguments.connection.connector().await?, it).await,
         Command::Forward(command) => {
             forward::run(arguments.connection.connector().await?, command).await
         }

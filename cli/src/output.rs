@@ -64,6 +64,14 @@ impl Table {
         Self { label: Some(label), ..self }
     }
 
+    /// Drops all columns after the first `count`.
+    #[must_use]
+    pub(crate) fn first_columns(mut self, count: usize) -> Self {
+        self.columns = self.columns.get(..count).unwrap_or(self.columns);
+        self.rows.iter_mut().for_each(|row| row.truncate(count));
+        self
+    }
+
     /// Adds a row, with a value for each column.
     pub(crate) fn push<const N: usize>(&mut self, row: [Value; N]) {
         debug_assert_eq!(N, self.columns.len());

@@ -1,5 +1,7 @@
-//! `barnabas top`: ranks topics by throughput, groups by lag, and tenants by usage.
+//! `barnabas top`: ranks topics by throughput, groups by lag, clients by traffic, and tenants by
+//! usage.
 
+mod clients;
 mod tenants;
 mod topics;
 
@@ -8,6 +10,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use futures::FutureExt;
 
+use self::clients::Clients;
 use self::tenants::Tenants;
 use crate::admin::lag;
 use crate::connection::ConnectionArguments;
@@ -21,6 +24,12 @@ pub(crate) enum TopCommand {
     Topics(Sampling),
     /// List groups by lag, highest first.
     Groups(Sampling),
+    /// List the clients of a Barnabas cluster by traffic or request time, highest first.
+    ///
+    /// Each row sums one user, client ID and address over all brokers, for at most 20 seconds. A
+    /// request percentage of 100 is one busy thread. You see your own clients and those of your
+    /// tenant, or all with DescribeConfigs on the cluster.
+    Clients(Clients),
     /// List tenants by usage relative to their limits, highest first.
     ///
     /// Reads KafkaTenants, unless --bootstrap, --properties or --profile selects the cluster.
@@ -60,6 +69,10 @@ pub(crate) async fn run(
             let cluster = connection.cluster().await?;
             let rank = || lag::ranking(&cluster, sampling.interval(), sampling.max).boxed_local();
             sampling.watch.repeat(output, &rank).await
+        }
+        TopCommand::Clients(it) => {
+            let cluster = connection.cluster().await?;
+            it.sampling.watch.repeat(output, &|| clients::run(&cluster, *it).boxed_local()).await
         }
         TopCommand::Tenants(tenants) => Box::pin(tenants::run(connection, *tenants, output)).await,
     }

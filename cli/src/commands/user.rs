@@ -1,6 +1,7 @@
 //! `barnabas user`: manages SCRAM credentials.
 
 mod owner;
+mod revoke;
 
 use std::io::{self, BufRead};
 
@@ -10,7 +11,7 @@ use barnabas_wire::api::describe_user_scram_credentials::CredentialInfo;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 
-use crate::admin::acls::Filter;
+use crate::admin::acls::{Acl, Filter};
 use crate::admin::credentials::{delete_credential, list, set_credential};
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
@@ -52,13 +53,23 @@ pub(crate) enum UserCommand {
         client: Client,
     },
     /// Change a user's password and print the new client config.
+    ///
+    /// Existing connections stay open. To close them, run `barnabas user revoke` afterwards.
     Password(Password),
+    /// Close a user's connections to a Barnabas cluster, and expire its delegation tokens.
+    ///
+    /// Clients can reconnect with any credential that is still valid, so change a leaked password
+    /// first. For a KafkaUser, raise spec.authentication.revoke instead. Needs Alter on the
+    /// cluster. Exits with 1 unless every registered broker confirms.
+    Revoke(revoke::Revoke),
     /// Show or change the tenant namespace that owns a user of a Barnabas cluster.
     ///
     /// An owner is stale if the user's password or ACLs have changed since it was set. A stale
     /// owner cannot adopt the user until you set it again.
     Owner(owner::Owner),
-    /// Delete users. Existing connections stay open until they re-authenticate.
+    /// Delete users and close their connections. Their ACLs and quotas remain.
+    ///
+    /// On Apache Kafka, connections stay open until they re-authenticate.
     Delete {
         /// Users to delete.
         #[arg(value_name = "USER", required = true)]
@@ -110,6 +121,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
     match command {
         UserCommand::List => list(&cluster().await?, None).await,
         UserCommand::Owner(it) => Box::pin(owner::run(&cluster().await?, it)).await,
+        UserCommand::Revoke(it) => Box::pin(revoke::run(&cluster().await?, it)).await,
         UserCommand::Config { user, client } => {
             let configs = connection.settings(user.as_deref()).await?;
             let text = settings(*client, &configs)?;
@@ -128,7 +140,10 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
                     "user already exists: use `barnabas user password` to change the password";
                 return Err(Error::Failed(format!("{}: {text}", create.user)));
             }
-            set_password(&cluster, &configs, create, &[], "created").await
+            let inherited = inherited_note(&acls(&cluster, &create.user).await);
+            let mut report = set_password(&cluster, &configs, create, &[], "created").await?;
+            report.warnings.extend(inherited);
+            Ok(report)
         }
         UserCommand::Password(password) => {
             let (cluster, configs) = connection.cluster_with_configs(&[]).await?;
@@ -139,15 +154,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
             set_password(&cluster, &configs, password, &old, "changed").await
         }
         UserCommand::Delete { users, dry_run } => {
-            let cluster = cluster().await?;
-            let mut changes = Changes::new("deleted", *dry_run);
-            for user in users {
-                changes.record(user, delete(&cluster, user, *dry_run).await);
-                if let Some(note) = remaining_acls(&cluster, user).await {
-                    changes.note(note);
-                }
-            }
-            Ok(changes.report())
+            Ok(Box::pin(delete_all(&cluster().await?, users, *dry_run)).await)
         }
     }
 }
@@ -162,13 +169,30 @@ impl Password {
     }
 }
 
-/// ACLs outlive a user, and would apply to a new user of that name.
-async fn remaining_acls(cluster: &Cluster, user: &str) -> Option<String> {
+/// The ACLs that name a user, or none if the caller cannot describe them. ACLs outlive a user.
+async fn acls(cluster: &Cluster, user: &str) -> Vec<Acl> {
     let filter = Filter { principal: Some(format!("User:{user}")), ..Filter::default() };
-    let principal = quote(&filter.find(cluster).await.ok()?.first()?.principal);
+    filter.find(cluster).await.unwrap_or_default()
+}
+
+fn inherited_note(acls: &[Acl]) -> Option<String> {
+    let principal = quote(&acls.first()?.principal);
     Some(format!(
-        "the user's ACLs remain: delete them with `barnabas acl delete {principal} --all`"
+        "this name already has ACLs, which apply to the new user: review them with `barnabas acl \
+         list {principal}`"
     ))
+}
+
+fn remaining_note(acls: &[Acl]) -> Option<String> {
+    let principal = quote(&acls.first()?.principal);
+    Some(if acls.iter().all(|it| it.is_deny) {
+        format!("the user's Deny ACLs remain: see `barnabas acl list {principal}`")
+    } else {
+        format!(
+            "the user's ACLs remain, and would apply to a new user of that name: delete the Allow \
+             ACLs with `barnabas acl delete {principal} --all`"
+        )
+    })
 }
 
 fn not_found(user: &str) -> Error {
@@ -248,6 +272,29 @@ fn read_password(input: &mut impl BufRead) -> Result<Secret> {
     Ok(Secret::new(password))
 }
 
+/// Revokes after deleting, so that no client can reconnect in between.
+async fn delete_all(cluster: &Cluster, users: &[String], dry_run: bool) -> Report {
+    let (mut changes, mut deleted) = (Changes::new("deleted", dry_run), Vec::new());
+    for user in users {
+        let outcome = delete(cluster, user, dry_run).await;
+        if outcome.is_ok() && !dry_run {
+            deleted.push(user.clone());
+        }
+        changes.record(user, outcome);
+    }
+    let mut report = changes.report();
+    if !deleted.is_empty() {
+        match revoke::after_deletion(cluster, &deleted).await {
+            Ok(note) => report.warnings.extend(note),
+            Err(error) => report.failures.push(error),
+        }
+    }
+    for user in users {
+        report.warnings.extend(remaining_note(&acls(cluster, user).await));
+    }
+    report
+}
+
 async fn delete(cluster: &Cluster, user: &str, dry_run: bool) -> Result<()> {
     let found = credentials(cluster, user).await?;
     if found.is_empty() {
@@ -271,6 +318,15 @@ mod tests {
         assert!(read_password(&mut &b"a b \r\nmore"[..]).unwrap().is("a b "));
         assert!(read_password(&mut "\u{feff}a\r\n".as_bytes()).unwrap().is("a"));
         assert_eq!(read_password(&mut &b"\n"[..]).unwrap_err().exit_code(), 2);
+    }
+
+    #[test]
+    fn suggests_deleting_acls_only_if_one_allows_access() {
+        let allow = Acl::allowing_all("User:app", "topic:orders").unwrap();
+        let acls = [Acl { is_deny: true, ..allow.clone() }, allow];
+        assert!(remaining_note(&acls).unwrap().contains("acl delete User:app --all"));
+        assert!(!remaining_note(&acls[..1]).unwrap().contains("acl delete"));
+        assert_eq!((remaining_note(&[]), inherited_note(&[])), (None, None));
     }
 
     #[test]
