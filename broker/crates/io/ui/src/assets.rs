@@ -67,6 +67,7 @@ const FILES: &[(&str, &str)] = embed![
     "/views/brokers.js",
     "/views/configs.js",
     "/views/connect.js",
+    "/views/connections.js",
     "/views/groups.js",
     "/views/links.js",
     "/views/listing.js",

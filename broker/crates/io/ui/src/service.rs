@@ -18,7 +18,7 @@ use crate::reader::Readers;
 use crate::routes::{self, Handler, ROUTES, Route};
 use crate::schemas::Schemas;
 use crate::source::{Query, SourceError};
-use crate::views::{acls, backups, configs, group, links, tenants};
+use crate::views::{acls, backups, configs, connections, group, links, tenants};
 use crate::{actions, records, scan, summary};
 
 /// Bounds the memory and broker load of the queries that neither share a snapshot nor read records.
@@ -43,6 +43,7 @@ struct Parameters {
     offset: Option<i64>,
     link: Option<String>,
     topic: Option<String>,
+    user: Option<String>,
     all: bool,
 }
 
@@ -163,6 +164,9 @@ impl Ui {
                 None => return Err(SourceError::not_found("Schema registry")),
             },
             Handler::Acls => self.queue(json(acls::list(client, query.topic.as_deref()))),
+            Handler::Connections => {
+                self.queue(json(connections::list(client, query.user.as_deref())))
+            }
             Handler::Tenants => self.queue(json(tenants::list(client))),
             Handler::Links => self.queue(json(links::list(client, query.link.as_deref()))),
             Handler::Backups => self.queue(json(backups::list(client))),

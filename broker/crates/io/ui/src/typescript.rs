@@ -9,7 +9,7 @@ use ts_rs::{Config, TS, TypeVisitor};
 use crate::actions::{dead_letter, offsets, record, topic};
 use crate::routes::{Handler, ROUTES};
 use crate::views::listing::Listing;
-use crate::views::{acls, backups, configs, group, links, tenants};
+use crate::views::{acls, backups, configs, connections, group, links, tenants};
 use crate::{scan, schemas, service, summary, view};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/web/responses.d.ts");
@@ -54,6 +54,7 @@ impl Declarations {
             Handler::Subjects => self.route::<(), Option<schemas::SubjectList>>(),
             Handler::Subject => self.route::<(), schemas::SubjectDetail>(),
             Handler::Acls => self.route::<(), Listing<acls::AclRow>>(),
+            Handler::Connections => self.route::<(), connections::Connections>(),
             Handler::Tenants => self.route::<(), Listing<tenants::TenantRow>>(),
             Handler::Links => self.route::<(), Listing<links::ClusterLink>>(),
             Handler::Backups => self.route::<(), Listing<backups::BrokerBackups>>(),

@@ -3,6 +3,7 @@
 pub(crate) mod acls;
 pub(crate) mod backups;
 pub(crate) mod configs;
+pub(crate) mod connections;
 pub(crate) mod group;
 pub(crate) mod links;
 pub(crate) mod listing;

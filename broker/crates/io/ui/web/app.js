@@ -17,6 +17,7 @@ import { backupsView } from "./views/backups.js";
 import { brokersView } from "./views/brokers.js";
 import { brokerConfigsView } from "./views/configs.js";
 import { connectView, inKubernetes } from "./views/connect.js";
+import { connectionsView } from "./views/connections.js";
 import { groupView, groupsView } from "./views/groups.js";
 import { linksView } from "./views/links.js";
 import { operationsView } from "./views/operations.js";
@@ -35,6 +36,7 @@ const SECTIONS = /** @type {const} */ ([
   ["topics", "Topics"],
   ["schemas", "Schemas"],
   ["groups", "Consumer groups"],
+  ["connections", "Connections"],
   ["connect", "Connect"],
   ["operations", "Operations"],
   ["acls", "ACLs"],
@@ -67,6 +69,7 @@ function view(data, [section, name, tab]) {
     case "groups":
       if (tab === "reset") return resetView(name);
       return name === undefined ? groupsView(data) : groupView(data, name);
+    case "connections": return connectionsView(name);
     case "connect": return connectView(data, name, tab);
     case "operations": return operationsView(data);
     case "acls": return aclsView(data);

@@ -15,6 +15,7 @@ interface Routes {
   "subjects": { body: null; response: SubjectList | null };
   "subject": { body: null; response: SubjectDetail };
   "acls": { body: null; response: Listing<Acl> };
+  "connections": { body: null; response: Connections };
   "tenants": { body: null; response: Listing<Tenant> };
   "links": { body: null; response: Listing<ClusterLink> };
   "backups": { body: null; response: Listing<BrokerBackups> };
@@ -38,6 +39,10 @@ type Change = { topic: string, partition: number, before: number | null, after: 
 type Cluster = { name: string, controller: number | null, brokers: Array<Broker>, topics: Array<Topic>, groups: Array<Group>, moves: Array<Move>, health: Health, problems: Array<string>, is_truncated: boolean, status: ClusterStatus | null, gaps: { [key in Section]?: string }, scope: Scope, };
 
 type ClusterLink = { name: string, state: string, source: string, is_known: boolean, topic_count: number, partition_count: number, lag_records: number | null, lag_ms: number | null, late_records: number, missing_records: number | null, problems: Array<LinkProblem>, blockers: Array<LinkProblem>, topics: Listing<[string, boolean, number | null, number | null]>, };
+
+type Connection = { user: string, client_id: string, software: string, address: string, broker: number, listener: string, mechanism: string, credential: string | { certificate: { expiresMs: number } }, age_seconds: number, idle_seconds: number, bytes_in: number, bytes_out: number, };
+
+type Connections = { listing: Listing<Connection>, missing: Array<[number, string]>, };
 
 type EffectiveConfig = { name: string, value: string | null, is_sensitive: boolean, origin: string, inherited_from: string | null, };
 

@@ -11,6 +11,7 @@ const ICONS = {
   topics: "M4 6h11M19 6h1M4 12h5M13 12h7M4 18h13",
   schemas: "M9 4H6v6l-3 2 3 2v6h3M15 4h3v6l3 2-3 2v6h-3",
   groups: "M3 12h6M9 12l5-7h3M9 12h8M9 12l5 7h3M20 5h1M20 12h1M20 19h1",
+  connections: "M3 5h7v6H3zM14 13h7v6h-7zM10 8h7v5M7 11v5h7",
   connect: "M9 3v5M15 3v5M6 8h12v4a6 6 0 0 1-12 0zM12 18v3",
   operations: "M4 8h15l-4-4M20 16H5l4 4",
   acls: "M12 3l7 3v6c0 4-3 7-7 9-4-2-7-5-7-9V6zM9 12l2 2 4-4",

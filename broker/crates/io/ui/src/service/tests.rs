@@ -96,7 +96,15 @@ async fn rejects_invalid_targets() {
 
 #[tokio::test(start_paused = true)]
 async fn reports_outages_instead_of_empty_views() {
-    for view in ["acls", "tenants", "links", "backups", "topics/a/configs", "brokers/1/configs"] {
+    for view in [
+        "acls",
+        "connections",
+        "tenants",
+        "links",
+        "backups",
+        "topics/a/configs",
+        "brokers/1/configs",
+    ] {
         assert_eq!(status(&[], "GET", &format!("/api/{view}")).await, 502, "{view}");
     }
 }

@@ -25,13 +25,18 @@ impl<T> Listing<T> {
         Self { rows, left_out: all.count(), unsupported: None }
     }
 
+    /// Also counts the rows that the brokers left out of `total`.
+    pub(super) fn of(self, total: usize) -> Self {
+        Self { left_out: total.saturating_sub(self.rows.len()), ..self }
+    }
+
     /// Converts the failure of a request that requires `permission`.
     pub(super) fn failed(error: &ClientError, permission: &str) -> Result<Self, SourceError> {
         let reason = match error.code() {
             Some(ErrorCode::SECURITY_DISABLED) => {
                 "The cluster has no authorizer, so every client that can connect has full access."
             }
-            Some(ErrorCode::INVALID_REQUEST) => {
+            Some(ErrorCode::INVALID_REQUEST | ErrorCode::UNSUPPORTED_VERSION) => {
                 "Apache Kafka and older releases of Barnabas do not provide this data."
             }
             _ => return Err(explain(error, permission)),

@@ -72,6 +72,7 @@ test("shows racks, throughput, lag and members", () => withPage(url, async (page
     ["topic", "#/topics/orders", "order-499"],
     ["groups", "#/groups", /billing.*Stable/],
     ["group", "#/groups/billing", /biller.*orders: 0, 1, 2, 3, 4, 5/],
+    ["connections", "#/connections/ANONYMOUS", /ANONYMOUSbillerlibrdkafka.*127\.0\.0\.1/],
   ]) {
     await visit(page, target);
     await see(page, "tr", row);
@@ -89,6 +90,9 @@ test("explains what ACLs deny", async () => {
     await audit(page, "denied");
     await follow(page, "orders");
     await see(page, "td", "order-499");
+    await follow(page, "Connections");
+    await see(page, "tr", /alice.*PLAIN/);
+    assert.doesNotMatch(await page.innerText("main"), /ANONYMOUS/);
     for (const [target, message] of [
       ["#/topics/orders/configs", "DescribeConfigs on this topic"],
       ["#/topics/payments", "Read on this topic"],

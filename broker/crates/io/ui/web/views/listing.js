@@ -25,12 +25,13 @@ export const whenListed = (loaded, render) =>
  * @template T
  * @param {Listing<T>} listing
  * @param {(rows: T[]) => Content} render
+ * @param {string} [advice] How to see the omitted rows.
  * @returns {Content}
  */
-export function listed({ rows, left_out, unsupported }, render) {
+export function listed({ rows, left_out, unsupported }, render, advice = "The CLI lists all.") {
   if (unsupported) return notice("neutral", "Not available on this cluster.", unsupported);
   return [
-    left_out > 0 && notice("warning", `${count(left_out, "row")} omitted.`, "The CLI lists all."),
+    left_out > 0 && notice("warning", `${count(left_out, "row")} omitted.`, advice),
     render(rows),
   ];
 }

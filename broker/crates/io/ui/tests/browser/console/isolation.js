@@ -28,6 +28,7 @@ const cases = (tenant, suffix = "new") => ({
   "GET /api/subjects": { shows: `${tenant}.orders-value` },
   "GET /api/subject": { query: `?subject=${tenant}.orders-value`, shows: "Order" },
   "GET /api/acls": { query: `?topic=${tenant}.orders`, status: 403 },
+  "GET /api/connections": {},
   "GET /api/tenants": { shows: tenant },
   "GET /api/links": { status: 403 },
   "GET /api/backups": { status: 403 },

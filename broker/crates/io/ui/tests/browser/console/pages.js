@@ -23,6 +23,7 @@ const TENANT_PAGES = {
   "schemas/shop.orders-value?compare=1": "BACKWARD",
   groups: "shop.app",
   "groups/shop.app": "Committed offset",
+  connections: "DescribeConfigs on the cluster",
   "tenants/shop": "Within limit",
   acls: "Access denied.",
 };
@@ -59,7 +60,8 @@ test("offers a tenant only pages that it can use", () => asUser("alice", "#/", a
   await see(page, "main", "cover only the topics and groups that you can see");
   const links = page.locator("#navigation a");
   const targets = await links.evaluateAll((all) => all.map((it) => it.hash));
-  const sections = ["overview", "brokers", "topics", "schemas", "groups", "tenants"];
+  const sections =
+    ["overview", "brokers", "topics", "schemas", "groups", "connections", "tenants"];
   assert.deepEqual(targets, sections.map((it) => `#/${it}`));
   await visit(page, "#/topics/shop.orders");
   await see(page, ".tabs", "Records");
