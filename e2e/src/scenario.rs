@@ -63,6 +63,7 @@ mod release_files;
 mod release_install;
 mod release_upgrade;
 mod replica_reassignment;
+mod revocation;
 mod roll_repair;
 mod rolling_restart;
 mod scale_and_balance;
@@ -248,6 +249,7 @@ const DAY_2: &[Scenario] = &[
     Scenario { name: "roll-repair", isolation: Isolation::SHARED, run: roll_repair::run },
     Scenario { name: "pool-replacement", isolation: Isolation::ALONE, run: pool_replacement::run },
     Scenario { name: "client-examples", isolation: Isolation::ALONE, run: client_examples::run },
+    Scenario { name: "revocation", isolation: Isolation::ALONE, run: revocation::run },
     Scenario {
         name: "canary-rollback",
         isolation: Isolation::SOLE_DISRUPTOR,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,6 +47,35 @@ func newSecuredFranz(settings settings) (securedClient, error) {
 		return append(c, kgo.SASL(oauth.Auth{Token: string(token)}.AsMechanism())), err
 	}
 	return c, nil
+}
+
+// holdFranz produces and consumes until it is killed, and reconnects after any error.
+func holdFranz(file, written, read string) error {
+	settings, err := readSettings(file)
+	if err != nil {
+		return err
+	}
+	secured, err := newSecuredFranz(settings)
+	if err != nil {
+		return err
+	}
+	client, err := kgo.NewClient(append(secured.(franzClient), kgo.ConsumeTopics(read))...)
+	if err != nil {
+		return err
+	}
+	go func() {
+		for range time.Tick(50 * time.Millisecond) {
+			record := &kgo.Record{Topic: written, Value: []byte("franz-go")}
+			if client.ProduceSync(context.Background(), record).FirstErr() == nil {
+				fmt.Println("progress")
+			}
+		}
+	}()
+	for {
+		for record := range client.PollFetches(context.Background()).RecordsAll() {
+			fmt.Println(string(record.Value))
+		}
+	}
 }
 
 // with calls body with a deadline and a new client.

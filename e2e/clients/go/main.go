@@ -1,5 +1,6 @@
 // franz-go, Sarama and segmentio/kafka-go against one broker.
 // Usage: clients franz-go|sarama|segmentio BOOTSTRAP_SERVERS [SETTINGS_FILE...]
+// or: clients franz-go --hold SETTINGS_FILE WRITTEN_TOPIC READ_TOPIC
 package main
 
 import (
@@ -15,6 +16,10 @@ func main() {
 	if len(os.Args) < 3 {
 		fmt.Fprintln(os.Stderr, "usage: clients CLIENT BOOTSTRAP_SERVERS [SETTINGS_FILE...]")
 		os.Exit(2)
+	}
+	if len(os.Args) == 6 && os.Args[2] == "--hold" {
+		fmt.Fprintln(os.Stderr, holdFranz(os.Args[3], os.Args[4], os.Args[5]))
+		os.Exit(1)
 	}
 	steps := &steps{topic: fmt.Sprintf("%s-%x", os.Args[1], time.Now().UnixNano())}
 	switch os.Args[1] {
