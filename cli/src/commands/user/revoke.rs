@@ -8,6 +8,7 @@ use barnabas_metadata::connections::Credential;
 use barnabas_metadata::revocation::Revocation;
 use barnabas_wire::ErrorCode;
 use clap::Args;
+use futures::future::join;
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
@@ -40,10 +41,12 @@ pub(super) async fn run(cluster: &Cluster, arguments: &Revoke) -> Result<Report>
     let user = arguments.name.strip_prefix("User:").unwrap_or(&arguments.name);
     let users = [user.to_owned()];
     let mut changes = Changes::new("revoked", arguments.dry_run);
-    let note = reconnection_note(cluster, user).await;
+    // Concurrently, because a hung broker delays both.
+    let (note, enforced) =
+        join(reconnection_note(cluster, user), cluster.revocations(&users)).await;
+    let next = next(&enforced?, user);
     let mut outcome = Ok(());
     if !arguments.dry_run {
-        let next = next(&cluster.revocations(&users).await?, user);
         cluster.store_revocations(&[(user.to_owned(), next)]).await?;
         let poll = async || cluster.revocations(&users).await;
         outcome = confirm(poll, user, next, arguments.wait).await;
@@ -65,8 +68,8 @@ pub(super) async fn after_deletion(cluster: &Cluster, users: &[String]) -> Resul
             let silent = enforced.iter().filter(|(_, result)| result.is_err());
             let ids: Vec<String> = silent.map(|(id, _)| id.to_string()).collect();
             Ok((!ids.is_empty()).then(|| {
-                let ids = ids.join(", ");
-                format!("connections may stay open on brokers {ids}. To check, {retry}")
+                let ids = ids.join(" and broker ");
+                format!("connections may stay open on broker {ids}. To check, {retry}")
             }))
         }
         Err(error) if is_unsupported(&error) => Ok(Some(
@@ -113,7 +116,7 @@ async fn confirm(
         if Instant::now() >= deadline {
             return Err(Error::Failed(format!(
                 "{user}: the revocation is stored but not confirmed, so connections may still be \
-                 open:\n  {}\nRestart or stop these brokers, or run the command again.",
+                 open:\n  {}\nCheck these brokers, and run the command again.",
                 causes.join("\n  ")
             )));
         }
