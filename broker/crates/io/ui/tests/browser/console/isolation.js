@@ -3,8 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { PASSWORD, eventually, expectStatus, json, login, ports, send } from "./cluster.js";
-import { TENANTS, asUser, cookieOf } from "./fixture.js";
+import { start } from "../processes.js";
+import {
+  CERTIFICATE, PASSWORD, eventually, expectStatus, json, login, ports, send,
+} from "./cluster.js";
+import { TENANTS, asUser, cluster, cookieOf } from "./fixture.js";
 
 const letter = (tenant) => ({ topic: `${tenant}.dlq`, partition: 0, offset: 0 });
 
@@ -28,7 +31,7 @@ const cases = (tenant, suffix = "new") => ({
   "GET /api/subjects": { shows: `${tenant}.orders-value` },
   "GET /api/subject": { query: `?subject=${tenant}.orders-value`, shows: "Order" },
   "GET /api/acls": { query: `?topic=${tenant}.orders`, status: 403 },
-  "GET /api/connections": {},
+  "GET /api/connections": { shows: `${tenant}-reader` },
   "GET /api/tenants": { shows: tenant },
   "GET /api/links": { status: 403 },
   "GET /api/backups": { status: 403 },
@@ -86,7 +89,19 @@ async function checkRoute(route, owner, other, port) {
   }
 }
 
+/** Starts a consumer, so that the tenant has a connection. */
+const startReader = ({ name, passwordUser }) => start("kcat", [
+  "-b", cluster.sasl[0], "-C", "-u", "-o", "beginning", "-t", `${name}.orders`,
+  ...[
+    `client.id=${name}-reader`, "security.protocol=SASL_SSL", `ssl.ca.location=${CERTIFICATE}`,
+    "sasl.mechanisms=SCRAM-SHA-512", `sasl.username=${passwordUser}`, `sasl.password=${PASSWORD}`,
+  ].flatMap((it) => ["-X", it]),
+], /-order-0/);
+
 test("isolates tenants on every route", async (context) => {
+  for (const { child } of await Promise.all(TENANTS.map(startReader))) {
+    context.after(() => child.kill());
+  }
   const [sso, passwords] = [[], []];
   for (const { name, ssoUser, passwordUser } of TENANTS) {
     await asUser(ssoUser, "#/", async (page) => sso.push({ name, cookie: await cookieOf(page) }));
