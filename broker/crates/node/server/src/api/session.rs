@@ -24,7 +24,7 @@ use crate::access::{Principal, Requester, TenantMeter, TooManyConnections};
 use crate::logins::{Identity, Registration};
 use crate::node::Node;
 
-/// A node that replicates or forwards sends such a request among this many at the start of a connection.
+/// The first requests of a connection that are checked for replication or forwarding.
 const NODE_CHECKS: u64 = 8;
 
 /// Returns a service that serves the node's APIs.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use arc_swap::ArcSwap;
 use barnabas_metadata::connections::{Connection, Credential, Traffic};
 use barnabas_metadata::image::ScramImage;
-use barnabas_net::ConnectionContext;
+use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_runtime::Unpoisoned;
 use barnabas_security::Principal;
 use barnabas_tls::TlsListener;
@@ -115,7 +115,7 @@ impl Login {
     }
 
     pub(super) fn is_node(&self) -> bool {
-        self.is_node.load(Relaxed)
+        self.connection.role == ListenerRole::Controller || self.is_node.load(Relaxed)
     }
 
     pub(super) fn client_id(&self) -> String {
