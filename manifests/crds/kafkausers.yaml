@@ -301,8 +301,8 @@ spec:
                   rule: '!has(self.serviceAccounts) || self.type == ''service-account'''
                 - message: 'provider is required for types oauth and oauth-group and not allowed otherwise: it must equal authentication.oauth.provider of a listener'
                   rule: has(self.provider) == self.type.startsWith('oauth')
-                - message: 'has an unknown field: use only passwordFrom, provider, rotation, serviceAccounts, type'
-                  rule: 'size(dyn(self)) <= 1 + (has(dyn(self).passwordFrom) ? 1 : 0) + (has(dyn(self).provider) ? 1 : 0) + (has(dyn(self).rotation) ? 1 : 0) + (has(dyn(self).serviceAccounts) ? 1 : 0)'
+                - message: 'has an unknown field: use only passwordFrom, provider, revoke, rotation, serviceAccounts, type'
+                  rule: 'size(dyn(self)) <= 1 + (has(dyn(self).passwordFrom) ? 1 : 0) + (has(dyn(self).provider) ? 1 : 0) + (has(dyn(self).revoke) ? 1 : 0) + (has(dyn(self).rotation) ? 1 : 0) + (has(dyn(self).serviceAccounts) ? 1 : 0)'
               clusterRef:
                 description: The KafkaCluster that the user belongs to. Immutable.
                 properties:

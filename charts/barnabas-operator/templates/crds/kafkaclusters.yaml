@@ -108,6 +108,12 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              anonymousAccess:
+                description: 'What the clients of a listener without `authentication` may do once another listener has it. Defaults to `Limited`. Ignored with `layout: Strimzi`. A change restarts the nodes.'
+                enum:
+                - Limited
+                - Full
+                type: string
               athorization:
                 description: 'Not supported: use authorization.'
                 type: object
@@ -744,7 +750,7 @@ spec:
               listeners:
                 description: The listeners that clients connect to. Each is reachable at `<cluster>-bootstrap.<namespace>.svc:<port>`.
                 items:
-                  description: A port that clients connect to. Without `tls` traffic is unencrypted, and without `authentication` any client that can connect has full access.
+                  description: A port that clients connect to. Without `tls` traffic is unencrypted. Without `authentication` any client can connect, with full access unless `anonymousAccess` limits it.
                   properties:
                     advertisedHost:
                       description: The host that each broker of an external listener advertises, instead of `host`. `{nodeId}` stands for the broker ID, as in `kafka-{nodeId}.example.com`. Certificates from the operator include these names. You provide the DNS records.
@@ -3187,7 +3193,7 @@ spec:
                       description: Name of the listener in the spec.
                       type: string
                     openTo:
-                      description: 'The clients that the listener accepts: `everybody` (unauthenticated, with full access), or KafkaUsers with its authentication type and any other principals that can authenticate.'
+                      description: 'The clients that the listener accepts: `everybody` (unauthenticated) with any limits, or KafkaUsers with its authentication type and any other principals that can authenticate.'
                       type: string
                     reachableFrom:
                       description: The namespaces and IP ranges that the operator's NetworkPolicy admits, or `anywhere`.
