@@ -161,10 +161,11 @@ impl KubernetesArguments {
         let (properties, port) = match (&self.kafka_user, open_port(&cluster.data)) {
             (Some(user), _) => login(&namespace, user, &cluster).await?,
             (None, Some(port)) => {
-                if limits_anonymous(&cluster.data) && io::stderr().is_terminal() {
+                if limits_anonymous(&cluster.data) {
                     print_note(
                         "connecting without authentication: for tenants' topics and for \
-                         administration, select a KafkaUser with --user",
+                         administration, select a KafkaUser with --user, or set \
+                         anonymousAccess: Full in the KafkaCluster",
                     );
                 }
                 (Properties::default(), port)

@@ -127,9 +127,10 @@ impl ClusterView {
         open.filter(|_| *trusts_anonymous).map(|it| it.name.as_str())
     }
 
-    /// The [`Self::open_listener`], if it also reaches the names of tenants.
+    /// The [`Self::open_listener`], if it also reaches the names of tenants, or may because the
+    /// brokers do not know them.
     pub(crate) fn listener_open_to_tenants(&self) -> Option<&str> {
-        self.open_listener().filter(|_| !self.served.limits_anonymous)
+        self.open_listener().filter(|_| !self.served.limits_anonymous || self.disables_extensions())
     }
 
     pub(crate) fn http_apis(&self) -> &[HttpApi] {

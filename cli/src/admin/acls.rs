@@ -149,6 +149,12 @@ pub(crate) async fn delete(
     changes.report()
 }
 
+/// The ACLs that name a user, or none if the caller cannot describe them. ACLs outlive a user.
+pub(crate) async fn of_user(cluster: &Cluster, user: &str) -> Vec<Acl> {
+    let filter = Filter { principal: Some(format!("User:{user}")), ..Filter::default() };
+    filter.find(cluster).await.unwrap_or_default()
+}
+
 /// Deletes one ACL, and returns the command that creates it again.
 pub(crate) async fn remove(cluster: &Cluster, acl: &Acl, dry_run: bool) -> Result<Undo> {
     let outcomes = acl.filter().delete(cluster, dry_run).await?;

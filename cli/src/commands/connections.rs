@@ -96,7 +96,7 @@ fn report(results: PerBroker<ConnectionList>, is_wide: bool) -> Result<Report> {
         let shown = rows.len();
         report.warnings.push(format!("showing {shown} of {total} connections: specify a user"));
     } else if rows.is_empty() {
-        let text = "no connections found: those of other users need DescribeConfigs on the cluster";
+        let text = "no connections found among those that you may see";
         report.warnings.push(text.to_owned());
     }
     report.failures.extend(missing.into_iter().map(Error::Failed));

@@ -11,7 +11,7 @@ use barnabas_wire::api::describe_user_scram_credentials::CredentialInfo;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 
-use crate::admin::acls::{Acl, Filter};
+use crate::admin::acls::{self, Acl};
 use crate::admin::credentials::{delete_credential, list, set_credential};
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
@@ -140,7 +140,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
                     "user already exists: use `barnabas user password` to change the password";
                 return Err(Error::Failed(format!("{}: {text}", create.user)));
             }
-            let inherited = inherited_note(&acls(&cluster, &create.user).await);
+            let inherited = inherited_note(&acls::of_user(&cluster, &create.user).await);
             let mut report = set_password(&cluster, &configs, create, &[], "created").await?;
             report.warnings.extend(inherited);
             Ok(report)
@@ -167,12 +167,6 @@ impl Password {
         let text = document(cluster, "KafkaUser", "userName", &self.user, spec)?;
         Ok(Report::default().with_text(text))
     }
-}
-
-/// The ACLs that name a user, or none if the caller cannot describe them. ACLs outlive a user.
-async fn acls(cluster: &Cluster, user: &str) -> Vec<Acl> {
-    let filter = Filter { principal: Some(format!("User:{user}")), ..Filter::default() };
-    filter.find(cluster).await.unwrap_or_default()
 }
 
 fn inherited_note(acls: &[Acl]) -> Option<String> {
@@ -290,7 +284,7 @@ async fn delete_all(cluster: &Cluster, users: &[String], dry_run: bool) -> Repor
         }
     }
     for user in users {
-        report.warnings.extend(remaining_note(&acls(cluster, user).await));
+        report.warnings.extend(remaining_note(&acls::of_user(cluster, user).await));
     }
     report
 }

@@ -13,6 +13,7 @@ use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
 
 use super::context::{Fixture, READY_TIMEOUT, cluster, cluster_with};
+use super::revocation::REVOKE;
 use super::store::{Store, apply_credentials, apply_secret, url};
 use super::user::User;
 
@@ -34,6 +35,8 @@ const RESTORE_TIMEOUT: Duration = Duration::from_secs(300);
 struct Clients<'a> {
     app: User<'a>,
     device: User<'a>,
+    /// The revoked certificate of `device`.
+    leaked: User<'a>,
     /// The users whose KafkaUsers are not applied again.
     by_password: User<'a>,
     by_certificate: User<'a>,
@@ -54,13 +57,14 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     restore(fixture, &store)?;
     let what = "the users' Secrets have the new addresses";
     fixture.kubernetes.until(what, READY_TIMEOUT, || redirect(fixture, &clients).map(|()| true))?;
-    let Clients { app, device, by_password, by_certificate } = &clients;
+    let Clients { app, device, leaked, by_password, by_certificate } = &clients;
     let selector = "--field-selector=reason=RestoredUsersRevoked";
     let revoked = fixture.kubectl(&["get", "events", selector])?;
     ensure!(revoked.contains("left") && revoked.contains("lost"), "not revoked: {revoked}");
     ensure!(by_certificate.topics()?.is_empty(), "a deleted user has ACLs");
     ensure!(!by_password.can_authenticate()?, "a deleted user has a password");
     ensure!(device.receive("orders")?.lines().count() == 100, "the mTLS user misses records");
+    ensure!(leaked.topics().is_err(), "a revoked certificate works again");
     compare(&content(fixture, app)?, &expected)?;
     let next = consume(app, 1)?;
     ensure!(next.trim() == "40", "the group continued at offset {next}");
@@ -80,6 +84,8 @@ fn back_up<'a>(fixture: &'a Fixture<'a>, store: &Store) -> Result<(Clients<'a>, 
     apply_key(fixture, "right")?;
     apply_manifests(fixture, store, SOURCE, "first", "")?;
     fixture.await_reconciled(SOURCE, RESTORE_TIMEOUT)?;
+    let leaked = User::load(fixture, "device")?;
+    fixture.kubectl(&["patch", "kafkauser/device", "--type=merge", "-p", REVOKE])?;
     let (app, device) = (User::load(fixture, "app")?, User::load(fixture, "device")?);
     let by_password = User::create(fixture, SOURCE, "left", "scram-sha-512", "orders")?;
     let by_certificate = User::create(fixture, SOURCE, "lost", "tls", "orders")?;
@@ -88,7 +94,7 @@ fn back_up<'a>(fixture: &'a Fixture<'a>, store: &Store) -> Result<(Clients<'a>, 
     let expected = content(fixture, &app)?;
     await_backup(fixture, SOURCE)?;
     refuses_shared_prefix(fixture, store)?;
-    Ok((Clients { app, device, by_password, by_certificate }, expected))
+    Ok((Clients { app, device, leaked, by_password, by_certificate }, expected))
 }
 
 /// Applies the manifests with a wrong key, corrects it, and waits until the cluster serves.
@@ -113,6 +119,7 @@ fn redirect(fixture: &Fixture<'_>, clients: &Clients<'_>) -> Result<()> {
         (&clients.app, &scram, "bootstrap.servers"),
         (&clients.by_password, &scram, "bootstrap.servers"),
         (&clients.device, &mtls, "bootstrap.servers"),
+        (&clients.leaked, &mtls, "bootstrap.servers"),
         (&clients.by_certificate, &mtls, "bootstrap.servers"),
     ] {
         fs::write(client.files.path(key), current.files.text(key)?).context(key)?;

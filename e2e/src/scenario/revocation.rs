@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use self::holders::{Holders, SavedSessions};
 use crate::scenario::brokers::{Broker, THREE_NODE_POOL};
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, manifest};
+use crate::scenario::operator;
 use crate::scenario::tenant::Tenant;
 use crate::scenario::user::User;
 
@@ -26,6 +27,7 @@ const LISTENERS: &str =
 ";
 const SCRAM: &str = "scram-sha-512";
 const TLS: &str = "tls";
+pub(super) const REVOKE: &str = r#"{"spec": {"authentication": {"revoke": 1}}}"#;
 /// The values in the topic that the holders consume.
 const BEFORE: &str = "written-before-the-revocation";
 const AFTER: &str = "written-after-the-revocation";
@@ -69,9 +71,45 @@ fn with_teams(shop: &Tenant<'_>, bank: &Tenant<'_>) -> Result<()> {
     for connection in &mut bystanders {
         connection.brokers().context("another user's connection")?;
     }
+    revoke_despite_faults(shop, &brokers, &recreated)?;
     let now = pod_states(shop)?;
     ensure!(now == pods, "a broker has restarted: {pods} became {now}");
     Ok(())
+}
+
+/// Revokes a certificate and its successor while a broker is cut off and the operator is killed.
+fn revoke_despite_faults(shop: &Tenant<'_>, brokers: &[Broker], first: &User<'_>) -> Result<()> {
+    let (fixture, object) = (shop.shop, "kafkauser/certificate");
+    let uid = fixture.uid("secret/certificate")?;
+    fixture.kubectl(&["delete", "secret/certificate"])?;
+    fixture.kubectl(&["annotate", object, "example.com/secret=lost"])?;
+    shop.eventually("the Secret is replaced", || {
+        ensure!(fixture.uid("secret/certificate")? != uid, "it is the old one");
+        Ok(())
+    })?;
+    let second = User::load(fixture, "certificate")?;
+    let mut open = connect_to_all(brokers, first).context("a lost Secret has revoked")?;
+    open.extend(connect_to_all(brokers, &second)?);
+
+    let cut_off = brokers.last().context("no broker")?;
+    fixture.local_cluster.isolate(&cut_off.address)?;
+    let reported = (|| {
+        fixture.kubectl(&["patch", object, "--type=merge", "-p", REVOKE])?;
+        operator::kill_without_lease(shop.owner)?;
+        fixture.await_object(object, "names the broker that is cut off", |it| {
+            it["status"]["revocation"]["unconfirmedBrokers"] == json!([cut_off.id]) && !is_ready(it)
+        })
+    })();
+    fixture.local_cluster.rejoin(&cut_off.address)?;
+    reported?;
+    let third = User::load(fixture, "certificate")?;
+    ensure!(open.iter_mut().all(|it| it.brokers().is_err()), "a connection is still open");
+    [first, &second].into_iter().try_for_each(|user| ensure_locked_out(brokers, user))?;
+    connect_to_all(brokers, &third).map(drop)
+}
+
+fn is_ready(user: &Value) -> bool {
+    condition(user, "Ready").is_ok_and(|it| it["status"] == "True")
 }
 
 /// Revokes a user whose Secret is in use, and returns the user with its new Secret.
@@ -97,9 +135,7 @@ fn revoke<'a>(
     let sessions = sessions.transpose()?;
 
     let (object, started_at) = (format!("kafkauser/{name}"), Instant::now());
-    let patch = json!({"spec": {"authentication": {"revoke": 1}}}).to_string();
-    fixture.kubectl(&["patch", &object, "--type=merge", "-p", &patch])?;
-    let is_ready = |it: &Value| condition(it, "Ready").is_ok_and(|it| it["status"] == "True");
+    fixture.kubectl(&["patch", &object, "--type=merge", "-p", REVOKE])?;
     let status = fixture.await_object(&object, "is Ready", is_ready)?["status"].take();
     let (took, ready_ms) = (started_at.elapsed(), kafka::now_ms());
     let times = record_times(colleague, &written)?;

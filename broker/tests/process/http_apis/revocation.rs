@@ -79,8 +79,10 @@ async fn reloaded_crl_closes_open_connection() {
         fs::write(&file, params.signed_by(&ca).unwrap().pem().unwrap()).unwrap();
     };
     write_crl(&[]);
-    let settings =
-        format!("ssl.client.auth=required\nbarnabas.ssl.crl.location={}", file.display());
+    let settings = format!(
+        "ssl.client.auth=required\nlistener.name.ssl.barnabas.ssl.crl.location={}",
+        file.display()
+    );
     let (_dev, to) = start_with_certificates(dir.path(), "SSL", &settings);
     let mut open = tls(dir.path(), true).dial("127.0.0.1", to.port()).await.unwrap();
     open.write_all(b"GET /openapi.json HTTP/1.1\r\n\r\n").await.unwrap();

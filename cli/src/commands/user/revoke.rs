@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_client::cluster::{ClientError, PerBroker};
+use barnabas_client::cluster::{ClientError, PerBroker, retry};
 use barnabas_metadata::connections::Credential;
 use barnabas_metadata::revocation::Revocation;
 use barnabas_wire::ErrorCode;
@@ -12,6 +12,7 @@ use futures::future::join;
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
+use crate::admin::acls;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::input::duration::duration;
@@ -47,12 +48,19 @@ pub(super) async fn run(cluster: &Cluster, arguments: &Revoke) -> Result<Report>
     let next = next(&enforced?, user);
     let mut outcome = Ok(());
     if !arguments.dry_run {
-        cluster.store_revocations(&[(user.to_owned(), next)]).await?;
+        // A caller that revokes itself loses the connection, and with it the response.
+        let revocations = [(user.to_owned(), next)];
+        retry(ClientError::is_retriable, || cluster.store_revocations(&revocations)).await?;
         let poll = async || cluster.revocations(&users).await;
         outcome = confirm(poll, user, next, arguments.wait).await;
     }
-    changes.record(user, outcome);
-    changes.note(note);
+    // An unknown name is revoked all the same, because it may have delegation tokens.
+    let unknown = || format!("{user} has no password, ACL or connection: check the name");
+    changes.record(
+        user,
+        outcome.and(note.as_ref().map(drop).ok_or_else(|| Error::NotFound(unknown()))),
+    );
+    note.into_iter().for_each(|note| changes.note(note));
     Ok(changes.report())
 }
 
@@ -134,13 +142,17 @@ fn unconfirmed(enforced: &Enforced, user: &str, revocation: Revocation) -> Vec<S
     lines.collect()
 }
 
-/// Explains which credential still lets the user's clients reconnect.
-async fn reconnection_note(cluster: &Cluster, user: &str) -> String {
+/// Explains which credential still lets the user's clients reconnect. `None` for an unknown name.
+async fn reconnection_note(cluster: &Cluster, user: &str) -> Option<String> {
     let stored = cluster.scram_credentials(&[user.to_owned()]).await;
     let has_password = stored.ok().map(|all| all.iter().any(|(_, it)| !it.is_empty()));
     let lists = cluster.connections(Some(user)).await.unwrap_or_default();
+    let is_idle = lists.values().all(|list| list.as_ref().is_ok_and(|it| it.total == 0));
+    if has_password == Some(false) && is_idle && acls::of_user(cluster, user).await.is_empty() {
+        return None;
+    }
     let connections = lists.into_values().flatten().flat_map(|list| list.connections);
-    note(user, has_password, connections.map(|it| it.credential))
+    Some(note(user, has_password, connections.map(|it| it.credential)))
 }
 
 /// `has_password` is `None` if the caller may not describe users.

@@ -373,8 +373,11 @@ pub(crate) fn listener_entries(
         let file = truststore_file(listener);
         // A broken CRL must not delay the removal of a CA.
         let with_last_crls = || {
-            let cas = all.without_crls.get(listener)?;
-            Some(barnabas_tls::embedded_crls(secret_data.get(&file)?)? + cas)
+            let (cas, before) = (all.without_crls.get(listener)?, secret_data.get(&file)?);
+            // Without an earlier CRL, no CA is added.
+            let blocks = cas.split_inclusive("-----END CERTIFICATE-----\n");
+            let kept = || blocks.filter(|block| before.contains(block)).collect();
+            Some(barnabas_tls::embedded_crls(before).map_or_else(kept, |crls| crls + cas))
         };
         let new = provided.clone().or_else(with_last_crls);
         let new = new.map(|cas| format!("{}{cas}", defaults.trusted));

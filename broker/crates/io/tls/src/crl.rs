@@ -12,7 +12,7 @@ use rustls::CertificateError;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::CertificateDer;
 use x509_parser::oid_registry::OID_X509_EXT_ISSUER_DISTRIBUTION_POINT;
-use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
+use x509_parser::prelude::{CertificateRevocationList, FromDer, ParsedExtension, X509Certificate};
 
 use crate::certificate::ClientCertificate;
 use crate::pem::{self, Block};
@@ -33,11 +33,12 @@ impl Crls {
     /// Verifies the CRLs of a file in PEM or DER. Those of issuers outside `cas` are ignored.
     pub(crate) fn new(file: &[u8], cas: &[CertificateDer<'_>]) -> Result<Self, String> {
         let (mut crls, cas) = (Self::default(), parse_cas(cas.iter().map(AsRef::as_ref)));
-        split(file)?.iter().try_for_each(|crl| crls.add(crl, &cas))?;
+        let mut of_cas = Self::default();
+        split(file)?.iter().try_for_each(|crl| crls.add(crl, &cas, &mut of_cas))?;
         if crls.0.is_empty() {
             return Err("has no CRL of a trusted CA".to_owned());
         }
-        crls.remove_revoked_cas(&cas);
+        crls.remove_revoked_cas(&cas, &of_cas);
         Ok(crls)
     }
 
@@ -46,12 +47,12 @@ impl Crls {
         let first = blocks.iter().position(|block| block.label == EMBEDDED)?;
         let [exempt, cas] = [&blocks[..first], &blocks[first..]]
             .map(|blocks| parse_cas(blocks.iter().map(|block| block.der.as_slice())));
-        let mut crls = Self::default();
+        let (mut crls, mut of_cas) = (Self::default(), Self::default());
         for block in blocks.iter().filter(|block| block.label == EMBEDDED) {
             // The CA may have been replaced since the CRL was verified. It then has no CRL.
-            let _ = crls.add(&block.der, &cas);
+            let _ = crls.add(&block.der, &cas, &mut of_cas);
         }
-        crls.remove_revoked_cas(&cas);
+        crls.remove_revoked_cas(&cas, &of_cas);
         for ca in exempt {
             crls.0.entry(ca.subject().as_raw().to_vec()).or_default();
         }
@@ -69,7 +70,13 @@ impl Crls {
         }
     }
 
-    fn add(&mut self, der: &[u8], cas: &[X509Certificate<'_>]) -> Result<(), String> {
+    /// A CRL that lists only CAs says nothing about clients, and is added to `of_cas` instead.
+    fn add(
+        &mut self,
+        der: &[u8],
+        cas: &[X509Certificate<'_>],
+        of_cas: &mut Self,
+    ) -> Result<(), String> {
         let Ok(([], crl)) = CertificateRevocationList::from_der(der) else {
             return Err(MALFORMED.to_owned());
         };
@@ -86,17 +93,33 @@ impl Crls {
         if extensions.any(|it| it.critical && it.oid != OID_X509_EXT_ISSUER_DISTRIBUTION_POINT) {
             return Err("has a delta or indirect CRL, which is not supported".to_owned());
         }
+        let mut is_of_cas = false;
+        for extension in
+            crl.extensions().iter().filter(|it| it.oid == OID_X509_EXT_ISSUER_DISTRIBUTION_POINT)
+        {
+            match extension.parsed_extension() {
+                ParsedExtension::IssuingDistributionPoint(scope)
+                    if !scope.indirect_crl
+                        && !scope.only_contains_attribute_certs
+                        && scope.only_some_reasons.is_none() =>
+                {
+                    is_of_cas |= scope.only_contains_ca_certs
+                }
+                _ => return Err("has a partial or indirect CRL, which is not supported".to_owned()),
+            }
+        }
+        let target = if is_of_cas { of_cas } else { self };
         let serials = crl.iter_revoked_certificates().map(|it| unpadded(it.raw_serial()).to_vec());
-        self.0.entry(issuer.to_vec()).or_default().extend(serials);
+        target.0.entry(issuer.to_vec()).or_default().extend(serials);
         Ok(())
     }
 
     /// Removes each intermediate CA that its issuer has revoked, and the CAs below it.
-    fn remove_revoked_cas(&mut self, cas: &[X509Certificate<'_>]) {
+    fn remove_revoked_cas(&mut self, cas: &[X509Certificate<'_>], of_cas: &Self) {
         let intermediates = || cas.iter().filter(|ca| ca.subject() != ca.issuer());
         let is_listed = |ca: &&X509Certificate<'_>| {
-            let revoked = self.0.get(ca.issuer().as_raw());
-            revoked.is_some_and(|revoked| revoked.contains(unpadded(ca.raw_serial())))
+            let lists = [&*self, of_cas].map(|crls| crls.0.get(ca.issuer().as_raw()));
+            lists.into_iter().flatten().any(|revoked| revoked.contains(unpadded(ca.raw_serial())))
         };
         let mut pending: Vec<_> = intermediates().filter(is_listed).collect();
         let mut removed = BTreeSet::new();

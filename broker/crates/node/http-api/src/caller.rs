@@ -29,8 +29,8 @@ pub trait AccessControl: Debug + Send + Sync {
     /// See [`Caller::charge`].
     fn charge(&self, _caller: &Caller, _busy: Duration) {}
 
-    /// See [`Caller::revocation_number`].
-    fn revocation_number(&self, _caller: &Caller) -> i64 {
+    /// A number that rises when the user is revoked.
+    fn revocation_number(&self, _principal: &Principal) -> i64 {
         0
     }
 
@@ -50,6 +50,8 @@ pub trait AccessControl: Debug + Send + Sync {
 pub struct Caller {
     principal: Principal,
     address: IpAddr,
+    /// See [`AccessControl::revocation_number`].
+    number: i64,
     /// `None` for a broker.
     access: Option<Arc<dyn AccessControl>>,
 }
@@ -58,7 +60,8 @@ impl Caller {
     /// A client that is subject to `access`.
     #[must_use]
     pub fn new(principal: Principal, address: IpAddr, access: Arc<dyn AccessControl>) -> Self {
-        Self { principal: access.identify(principal), address, access: Some(access) }
+        let number = access.revocation_number(&principal);
+        Self { principal: access.identify(principal), address, number, access: Some(access) }
     }
 
     /// A broker that calls an API on its own behalf, without ACLs or quotas. No HTTP client can
@@ -66,7 +69,7 @@ impl Caller {
     #[must_use]
     pub fn broker() -> Self {
         let address = Ipv4Addr::UNSPECIFIED.into();
-        Self { principal: Principal::anonymous(), address, access: None }
+        Self { principal: Principal::anonymous(), address, number: 0, access: None }
     }
 
     /// Whether this is [`Caller::broker`], on this node or forwarded from another.
@@ -109,10 +112,10 @@ impl Caller {
         self.access.as_ref().is_some_and(|access| access.denies(self, operation, resource))
     }
 
-    /// A number that rises when the user is revoked.
+    /// Whether the user has been revoked since this caller was admitted.
     #[must_use]
-    pub fn revocation_number(&self) -> i64 {
-        self.access.as_ref().map_or(0, |access| access.revocation_number(self))
+    pub fn is_revoked(&self) -> bool {
+        self.access.as_ref().is_some_and(|it| it.revocation_number(&self.principal) > self.number)
     }
 
     /// Records a completed change in the audit log, such as `DeleteSubject` of `orders-value`.

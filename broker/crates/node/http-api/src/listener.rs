@@ -256,7 +256,9 @@ impl HttpConnection {
         let (caller, reservation) = self.receive(principal, request, body).await?;
         let (outcome, transfer) = Transfer::start();
         request.transfer = transfer;
-        let reply = service.run(caller, std::mem::take(request), Some(reservation)).await;
+        // While the meter lives, the broker does not confirm a revocation of its user.
+        let meter = Arc::clone(&self.meter);
+        let reply = service.run(caller, std::mem::take(request), Some(reservation), meter).await;
         self.unsent.push(outcome);
         Ok(reply)
     }

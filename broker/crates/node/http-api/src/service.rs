@@ -49,10 +49,10 @@ impl ApiService {
     /// Handles a buffered request. Dropping the future abandons the request.
     pub async fn call(&self, caller: Caller, request: ApiRequest) -> ApiResponse {
         if caller.is_broker() {
-            return self.run(caller, request, None).await;
+            return self.run(caller, request, None, ()).await;
         }
         match self.admit(&caller, request.body.len()) {
-            Ok(reservation) => self.run(caller, request, Some(reservation)).await,
+            Ok(reservation) => self.run(caller, request, Some(reservation), ()).await,
             Err(error) => error.into(),
         }
     }
@@ -74,11 +74,13 @@ impl ApiService {
         }
     }
 
+    /// Keeps `held` until the request has ended, even if its client is gone.
     pub(crate) async fn run(
         &self,
         caller: Caller,
         request: ApiRequest,
         reservation: Option<Reservation>,
+        held: impl Send + 'static,
     ) -> ApiResponse {
         if request.method == Method::GET && request.path == "/openapi.json" {
             return ApiResponse::ok(JSON, self.api.openapi());
@@ -90,6 +92,7 @@ impl ApiService {
             let request = ApiRequest { abandonment, memory: memory.clone(), ..request };
             let mut handler = busy.measure(|| api.handle(caller.clone(), request));
             let mut response = poll_fn(|cx| busy.measure(|| handler.poll_unpin(cx))).await;
+            drop(held);
             caller.charge(busy.take());
             response.body = memory.attach(response.body);
             response

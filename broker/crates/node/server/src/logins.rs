@@ -31,6 +31,8 @@ struct State {
     revocations: RevocationsImage,
     /// By user and by a number that is never reused.
     open: BTreeMap<(Arc<str>, u64), Arc<Login>>,
+    /// The logins that have a requester, by that user.
+    requested: BTreeMap<(Arc<str>, u64), Arc<Login>>,
     next_id: u64,
     samples: Vec<Weak<Sample>>,
 }
@@ -52,17 +54,21 @@ pub(crate) struct Revoked;
 pub(crate) struct TooManySamples;
 
 impl Logins {
-    /// Registers a login whose credential was read under the revocation `number`. Without one, the
+    /// Registers a login whose credential was read under the revocations `before`. Without them, the
     /// connection's certificate is checked.
     pub(crate) fn register(
         self: &Arc<Self>,
         login: Login,
-        number: Option<i64>,
+        before: Option<&RevocationsImage>,
         wall_ms: i64,
     ) -> Result<Registration, Revoked> {
         let (login, mut state) = (Arc::new(login), self.0.lock().unpoisoned());
-        let is_revoked = match (number, &login.connection.certificate) {
-            (Some(number), _) => number < state.revocations.number(&login.user),
+        let is_revoked = match (before, &login.connection.certificate) {
+            (Some(before), _) => login
+                .requester
+                .iter()
+                .chain([&login.user])
+                .any(|it| before.number(it) < state.revocations.number(it)),
             (None, Some(it)) => state.revocations.rejects(&login.user, &it.serial, wall_ms),
             (None, None) => false,
         };
@@ -73,6 +79,7 @@ impl Logins {
         let id = state.next_id;
         state.next_id += 1;
         state.open.insert((Arc::clone(&login.user), id), Arc::clone(&login));
+        state.requested.extend(login.requester.clone().map(|it| ((it, id), Arc::clone(&login))));
         Ok(Registration { logins: Arc::clone(self), id, login })
     }
 
@@ -141,9 +148,11 @@ impl Logins {
 }
 
 impl State {
+    /// The logins that a revocation of `user` ends.
     fn of(&self, user: &str) -> impl Iterator<Item = &Arc<Login>> {
         let user = Arc::<str>::from(user);
-        self.open.range((Arc::clone(&user), 0)..=(user, u64::MAX)).map(|(_, login)| login)
+        let keys = (Arc::clone(&user), 0)..=(user, u64::MAX);
+        self.open.range(keys.clone()).chain(self.requested.range(keys)).map(|(_, login)| login)
     }
 }
 
@@ -151,6 +160,9 @@ impl Drop for Registration {
     fn drop(&mut self) {
         let mut state = self.logins.0.lock().unpoisoned();
         state.open.remove(&(Arc::clone(&self.login.user), self.id));
+        if let Some(requester) = self.login.requester.clone() {
+            state.requested.remove(&(requester, self.id));
+        }
         for sample in state.samples.iter().filter_map(Weak::upgrade) {
             sample.add(self.id, &self.login);
         }

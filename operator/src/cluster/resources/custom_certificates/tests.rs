@@ -259,7 +259,9 @@ fn keeps_last_valid_crl_with_the_current_cas() {
     assert_eq!(certificates(&valid[file]), certificates(&both), "other parsers skip the CRL");
     let (broken, is_usable) = write(&valid, &a, Some(b"broken"));
     assert_eq!((&broken[file], is_usable), (&valid[file].replace(&b, ""), false));
-    assert!(!has_crl(&write(&broken, &a, None).0));
+    let (plain, _) = write(&broken, &both, None);
+    assert!(!has_crl(&plain));
+    assert_eq!(write(&plain, &a, Some(b"broken")).0[file], plain[file].replace(&b, ""));
 }
 
 #[test]

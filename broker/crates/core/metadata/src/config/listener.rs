@@ -11,7 +11,13 @@ pub(super) fn is_per_listener(name: &str) -> bool {
         "sasl.login.callback.handler.class",
         "sasl.server.callback.handler.class",
     ];
-    let prefixes = ["barnabas.sasl.oauthbearer.", "sasl.login.retry.", "sasl.oauthbearer.", "ssl."];
+    let prefixes = [
+        "barnabas.sasl.oauthbearer.",
+        "barnabas.ssl.",
+        "sasl.login.retry.",
+        "sasl.oauthbearer.",
+        "ssl.",
+    ];
     NAMES.contains(&name) || prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 

@@ -37,6 +37,16 @@ fn ca(name: &str, serial: u64, parent: Option<&Ca>) -> Ca {
 
 /// A CRL that is long overdue for an update.
 fn crl(ca: &Ca, serials: &[u64]) -> CertificateRevocationList {
+    scoped_crl(ca, serials, None)
+}
+
+fn scoped_crl(
+    ca: &Ca,
+    serials: &[u64],
+    scope: Option<rcgen::CrlScope>,
+) -> CertificateRevocationList {
+    let distribution_point =
+        rcgen::CrlDistributionPoint { uris: vec!["http://ca.example/crl".to_owned()] };
     let revoked = |serial: &u64| RevokedCertParams {
         serial_number: (*serial).into(),
         revocation_time: date_time_ymd(2000, 1, 1),
@@ -47,7 +57,8 @@ fn crl(ca: &Ca, serials: &[u64]) -> CertificateRevocationList {
         this_update: date_time_ymd(2000, 1, 1),
         next_update: date_time_ymd(2000, 2, 1),
         crl_number: 1.into(),
-        issuing_distribution_point: None,
+        issuing_distribution_point: scope
+            .map(|it| rcgen::CrlIssuingDistributionPoint { distribution_point, scope: Some(it) }),
         revoked_certs: serials.iter().map(revoked).collect(),
         key_identifier_method: KeyIdMethod::Sha256,
     };
@@ -169,4 +180,22 @@ async fn embedded_crls_apply_to_the_cas_that_follow() {
     server.connect(&listener, &vendors, 3).await.unwrap();
     assert!(server.connect(&listener, &vendors, 2).await.unwrap_err().contains("Revoked"));
     assert!(server.connect(&listener, &without, 3).await.unwrap_err().contains("has no CRL"));
+}
+
+#[tokio::test]
+async fn crl_of_cas_does_not_cover_clients() {
+    let root = ca("root", 1, None);
+    let [good, revoked] = [("good", 2), ("revoked", 3)].map(|(name, it)| ca(name, it, Some(&root)));
+    let server = Server::new(&[&root, &good, &revoked].map(Ca::pem).concat());
+    let crls = [
+        scoped_crl(&root, &[3], Some(rcgen::CrlScope::CaCertsOnly)),
+        scoped_crl(&good, &[], Some(rcgen::CrlScope::UserCertsOnly)),
+        crl(&revoked, &[]),
+    ];
+    let crls = crls.map(|it| it.pem().unwrap()).concat();
+    let listener = server.listener(Some(crls.as_bytes())).unwrap();
+    server.connect(&listener, &good, 9).await.unwrap();
+    for issuer in [&root, &revoked] {
+        assert!(server.connect(&listener, issuer, 9).await.unwrap_err().contains("has no CRL"));
+    }
 }

@@ -201,8 +201,11 @@ async fn completes_abandoned_requests() {
     client.send("POST /slow", &["Content-Length: 1"], "x").await;
     sleep(SECOND).await;
     drop(client);
+    sleep(SECOND).await;
+    assert!(server.is_metering(), "a revocation should wait for the request");
     sleep(LIMITS.idle_timeout * 2).await;
     assert_eq!(server.events(), ["abandoned: true"]);
+    assert!(!server.is_metering());
 }
 
 #[tokio::test(start_paused = true)]

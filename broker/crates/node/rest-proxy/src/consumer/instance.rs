@@ -34,8 +34,7 @@ pub(super) struct Instance {
     pub id: InstanceId,
     /// The tenant of the principal at creation.
     pub tenant: Option<Arc<str>>,
-    /// The creator, and its revocation number at that time.
-    creator: (Caller, i64),
+    pub creator: Caller,
     pub settings: Settings,
     /// Locked separately, so that confirming a delivery never waits for the group coordinator.
     positions: Arc<Mutex<Positions>>,
@@ -57,7 +56,7 @@ impl Instance {
         Self {
             id,
             tenant: ctx.caller.principal().tenant().cloned(),
-            creator: (ctx.caller.clone(), ctx.caller.revocation_number()),
+            creator: ctx.caller.clone(),
             settings,
             positions,
             membership,
@@ -108,12 +107,6 @@ impl Instance {
         membership.session = Arc::clone(ctx.session);
         self.touch();
         Ok(membership)
-    }
-
-    /// Whether the user was revoked after it created the instance.
-    pub(super) fn is_revoked(&self) -> bool {
-        let (creator, number) = &self.creator;
-        creator.revocation_number() > *number
     }
 
     pub(super) fn touch(&self) {

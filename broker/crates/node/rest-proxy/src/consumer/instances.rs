@@ -98,7 +98,7 @@ async fn maintain(instances: Weak<Instances>, instance: Weak<Instance>) {
         let Some((instances, instance)) = instances.upgrade().zip(instance.upgrade()) else {
             return;
         };
-        if instance.is_revoked() {
+        if instance.creator.is_revoked() {
             instances.close(&instance).await;
             return;
         }

@@ -193,7 +193,10 @@ impl<'a> Writer<'a> {
         queue: Vec<(usize, NewRecord)>,
     ) -> Vec<(usize, Result<Stored>)> {
         let (mut results, mut max_count) = (Vec::new(), queue.len());
-        while results.len() < queue.len() && Instant::now() < self.tree.admitted_at + SEND_TIMEOUT {
+        while results.len() < queue.len()
+            && Instant::now() < self.tree.admitted_at + SEND_TIMEOUT
+            && !self.ctx.caller.is_revoked()
+        {
             let (batch, records) = self.batch(&queue[results.len()..], max_count);
             let producer = &self.ctx.session.producer;
             match producer.produce_idempotent(self.topic, partition, &batch).await {

@@ -11,6 +11,9 @@ use barnabas_security::{Operation, Principal, Requester, Resource, ResourceType}
 
 use super::Authorizer;
 
+/// Starts the name of each tenant that the operator stores.
+const NAMESPACE_PREFIX: &str = "namespace/";
+
 /// Gives `User:ANONYMOUS` only the topics, groups and transactional ids that belong to no tenant.
 /// Neither `super.users` nor ACLs extend that, because such a client may have created the ACLs.
 #[derive(Debug)]
@@ -24,7 +27,7 @@ pub(crate) struct LimitedAnonymous {
 #[derive(Debug)]
 struct TenantNames {
     tenants: TenantsImage,
-    /// The user owners, if the cluster cannot store tenants.
+    /// The user owners, while the operator has stored no tenant.
     owners: Option<UserOwnersImage>,
     /// Whether namespaces own users although their prefixes are not stored. Any name may be theirs.
     are_unknown: bool,
@@ -112,7 +115,8 @@ impl Authorizer for LimitedAnonymous {
     }
 
     fn apply_tenants(&self, image: &Image) {
-        let owners = (!image.has_extensions()).then_some(&image.user_owners);
+        let has_prefixes = image.tenants.iter().any(|it| it.name.starts_with(NAMESPACE_PREFIX));
+        let owners = (!has_prefixes).then_some(&image.user_owners);
         let is_current = |it: &Arc<TenantNames>| {
             it.tenants.is_same(&image.tenants) && it.owners.as_ref() == owners
         };
@@ -194,6 +198,9 @@ mod tests {
         assert!(!reaches(applied(&owned_by("shop"))));
         assert!(reaches(applied(&owned_by("*"))));
         let level = vec![level_record(EXTENSIONS_FEATURE, EXTENSIONS_LEVEL)];
-        assert!(reaches(applied(&[owned_by("shop"), level].concat())));
+        let enabled = [owned_by("shop"), level].concat();
+        assert!(!reaches(applied(&enabled)));
+        let shop = Tenant { name: "namespace/shop".into(), ..Tenant::default() };
+        assert!(reaches(applied(&[enabled, vec![shop.record()]].concat())));
     }
 }

@@ -1,5 +1,6 @@
 //! SASL authentication, which must complete before requests are served (`SaslServerAuthenticator`).
 
+use std::cell::OnceCell;
 use std::future::{Ready, pending, ready};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
@@ -46,8 +47,15 @@ struct SaslState {
     are_wrapped: bool,
     /// The mechanism of the last handshake.
     mechanism: Option<Mechanism>,
-    /// The metadata from which the running exchange took its credential.
-    source: Option<(RevocationsImage, ScramImage)>,
+    source: Option<Source>,
+}
+
+/// Where the running exchange took its credential from.
+#[derive(Debug)]
+struct Source {
+    revocations: RevocationsImage,
+    scram: ScramImage,
+    token_requester: Option<String>,
 }
 
 /// How a request on a SASL connection is handled.
@@ -268,14 +276,18 @@ impl Exchange<'_> {
             listener: &self.authentication.listener,
             image: &image,
             node: self.node,
+            token_requester: OnceCell::new(),
         };
         let outcome = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
-        let source = state.source.take();
-        let source = source.unwrap_or_else(|| (image.revocations.clone(), image.scram.clone()));
+        let source = state.source.take().unwrap_or_else(|| Source {
+            revocations: image.revocations.clone(),
+            scram: image.scram.clone(),
+            token_requester: users.token_requester.into_inner(),
+        });
         match &outcome {
             SaslOutcome::Continue(_) => state.source = Some(source),
             SaslOutcome::Accepted { .. } => {
-                self.log_in(state, &source).inspect_err(|_| self.count(false))?;
+                self.log_in(state, source).inspect_err(|_| self.count(false))?;
                 self.count(true);
             }
             SaslOutcome::Denied(error) => self.record_failure(error),
@@ -287,7 +299,7 @@ impl Exchange<'_> {
     fn log_in(
         &self,
         state: &SaslState,
-        (revocations, scram): &(RevocationsImage, ScramImage),
+        Source { revocations, scram, token_requester }: Source,
     ) -> Result<(), BadRequest> {
         let principal = state.authenticator.principal().ok_or(UnexpectedRequest)?;
         let (mechanism, user) = (state.mechanism.ok_or(UnexpectedRequest)?, principal.name());
@@ -296,7 +308,9 @@ impl Exchange<'_> {
             Mechanism::Scram(it) if !principal.is_token_authenticated() => Proof::Scram(
                 scram.get(it.id(), user).map(|it| it.salt.clone()).into_iter().collect(),
             ),
-            Mechanism::Scram(_) | Mechanism::OauthBearer => Proof::Token,
+            Mechanism::Scram(_) | Mechanism::OauthBearer => {
+                Proof::Token(token_requester.filter(|it| it != user).map(Arc::from))
+            }
         };
         let identity =
             Identity { principal: principal.clone(), mechanism: mechanism.name(), proof };
@@ -308,7 +322,7 @@ impl Exchange<'_> {
                 self.connection,
                 &self.connection.listener,
                 identity,
-                Some(revocations.number(user)),
+                Some(&revocations),
             )?;
             self.registration.get_or_init(|| registration);
         }

@@ -1,6 +1,9 @@
 //! The credentials that a listener accepts.
 
+use std::cell::OnceCell;
+
 use barnabas_client::{Credentials, read_token};
+use barnabas_controller::TokenPrincipal;
 use barnabas_metadata::Image;
 use barnabas_security::Principal;
 use barnabas_security::sasl::{
@@ -17,6 +20,8 @@ pub(crate) struct ListenerUsers<'a> {
     pub listener: &'a SaslListener,
     pub image: &'a Image,
     pub node: &'a Node,
+    /// The user who requested the delegation token that was looked up, if one was.
+    pub token_requester: OnceCell<String>,
 }
 
 impl ListenerUsers<'_> {
@@ -83,6 +88,8 @@ impl ScramUsers for ListenerUsers<'_> {
 
     fn delegation_token(&self, mechanism: ScramMechanism, id: &str) -> Option<DelegationToken> {
         let now_ms = self.node.clock.wall_ms();
+        let record = self.image.tokens.get(id)?;
+        self.token_requester.get_or_init(|| TokenPrincipal::parse(&record.requester).name);
         self.node.security.tokens.find(&self.image.tokens, mechanism, id, self.seed(), now_ms)
     }
 

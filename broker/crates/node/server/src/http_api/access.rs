@@ -67,8 +67,8 @@ impl AccessControl for NodeAccess {
         self.node.security.tenants.identify(principal)
     }
 
-    fn revocation_number(&self, caller: &Caller) -> i64 {
-        self.node.cluster.image.load().revocations.number(caller.principal().name())
+    fn revocation_number(&self, principal: &Principal) -> i64 {
+        self.node.cluster.image.load().revocations.number(principal.name())
     }
 
     fn meter(&self, connection: &ConnectionContext) -> Arc<dyn ConnectionMeter> {

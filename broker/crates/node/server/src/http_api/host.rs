@@ -1,5 +1,6 @@
 //! The users, audit log and metrics of an HTTP listener.
 
+use std::cell::OnceCell;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +34,12 @@ impl ListenerHost {
 
     fn with_users<T>(&self, read: impl FnOnce(ListenerUsers<'_>) -> T) -> Option<T> {
         let (listener, image) = (self.sasl.as_ref()?, self.node.cluster.image.load());
-        Some(read(ListenerUsers { listener, image: &image, node: &self.node }))
+        Some(read(ListenerUsers {
+            listener,
+            image: &image,
+            node: &self.node,
+            token_requester: OnceCell::new(),
+        }))
     }
 
     fn audit(&self, connection: &ConnectionContext, what: &str, reason: &dyn Display) {

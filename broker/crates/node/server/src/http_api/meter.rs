@@ -26,6 +26,8 @@ struct State {
     /// The metadata from before the current request's credentials were checked.
     before: (RevocationsImage, ScramImage),
     registration: Option<Registration>,
+    /// Bytes that arrived before the first request was admitted.
+    early_bytes: u64,
 }
 
 impl HttpMeter {
@@ -48,13 +50,9 @@ impl HttpMeter {
             _ if *principal == self.connection.principal => return None,
             _ if !salts.is_empty() => Proof::Scram(salts),
             user if listeners.any(|it| it.passwords.contains_key(user)) => Proof::Configured,
-            _ => Proof::Token,
+            _ => Proof::Token(None),
         };
         Some(Identity { principal: principal.clone(), mechanism: "HTTP", proof })
-    }
-
-    fn with_login(&self, action: impl FnOnce(&Registration)) {
-        self.state.lock().unpoisoned().registration.as_ref().map(action);
     }
 }
 
@@ -68,7 +66,7 @@ impl ConnectionMeter for HttpMeter {
         let mut state = self.state.lock().unpoisoned();
         let (revocations, scram) = std::mem::take(&mut state.before);
         let identity = self.request_identity(principal, &scram);
-        let number = identity.as_ref().map(|_| revocations.number(principal.name()));
+        let before = identity.as_ref().map(|_| &revocations);
         let identity = identity.unwrap_or_else(|| Identity::of(&self.connection));
         let current = state.registration.take().filter(|it| *it.login.user == *principal.name());
         let registration = match current {
@@ -76,24 +74,30 @@ impl ConnectionMeter for HttpMeter {
                 *current.login.identity() = identity;
                 current
             }
-            None => self.node.log_in(&self.connection, &self.listener, identity, number).map_err(
+            None => self.node.log_in(&self.connection, &self.listener, identity, before).map_err(
                 |error| ApiError::new(40101, format!("Authentication failed: {error}.")),
             )?,
         };
         let now_ms = self.node.clock.monotonic_ms();
         registration.login.record_request(self.kind.name().as_bytes(), now_ms);
+        registration.login.record_received(std::mem::take(&mut state.early_bytes));
         state.registration = Some(registration);
         drop(state);
         self.tenant.admit(principal)
     }
 
     fn record_received(&self, bytes: u64) {
-        self.with_login(|it| it.login.record_received(bytes));
+        match &mut *self.state.lock().unpoisoned() {
+            State { registration: Some(it), .. } => it.login.record_received(bytes),
+            State { early_bytes, .. } => *early_bytes += bytes,
+        }
         self.tenant.record_received(bytes);
     }
 
     fn record_sent(&self, bytes: u64) {
-        self.with_login(|it| it.login.record_sent(bytes));
+        if let Some(registration) = &self.state.lock().unpoisoned().registration {
+            registration.login.record_sent(bytes);
+        }
         self.tenant.record_sent(bytes);
     }
 }

@@ -32,13 +32,16 @@ pub(crate) enum Proof {
     Scram(Vec<Bytes>),
     /// A password from the node's configuration.
     Configured,
-    Token,
+    /// An OAuth or delegation token, with the other user who requested the latter.
+    Token(Option<Arc<str>>),
 }
 
 /// Only the connection's task writes the counters.
 #[derive(Debug)]
 pub(crate) struct Login {
     pub user: Arc<str>,
+    /// Another user whose revocation ends this login. See [`Proof::Token`].
+    pub(super) requester: Option<Arc<str>>,
     pub connection: Arc<ConnectionContext>,
     tls: Option<Arc<TlsListener>>,
     identity: Mutex<Identity>,
@@ -69,6 +72,7 @@ impl Login {
     ) -> Self {
         Self {
             user: identity.principal.shared_name(),
+            requester: if let Proof::Token(it) = &identity.proof { it.clone() } else { None },
             connection,
             tls,
             identity: Mutex::new(identity),
@@ -142,7 +146,7 @@ impl Login {
             }
             (Proof::Scram(_), _) => Credential::Outdated,
             (Proof::Configured, _) => Credential::Configured,
-            (Proof::Token, _) => Credential::Token,
+            (Proof::Token(_), _) => Credential::Token,
         };
         let software = connection.software.get().map(|it| {
             let [name, version] = [&it.name, &it.version].map(|it| truncated(it.as_bytes()));

@@ -2,21 +2,22 @@
 
 use std::sync::Arc;
 
+use barnabas_metadata::image::RevocationsImage;
 use barnabas_net::ConnectionContext;
 
 use super::Node;
 use crate::logins::{Identity, Login, Registration, Revoked};
 
 impl Node {
-    /// Registers and audits an authenticated connection. `number` is the user's revocation number
-    /// in the image that supplied the credential, or `None` if no credential was looked up.
+    /// Registers and audits an authenticated connection. `before` has the revocations
+    /// of the image that supplied the credential, or `None` if no credential was looked up.
     /// `listener` is the Kafka listener whose security applies.
     pub(crate) fn log_in(
         &self,
         connection: &Arc<ConnectionContext>,
         listener: &str,
         identity: Identity,
-        number: Option<i64>,
+        before: Option<&RevocationsImage>,
     ) -> Result<Registration, Revoked> {
         let (audit, now_ms) = (&self.security.audit, self.clock.monotonic_ms());
         let (principal, mechanism) = (identity.principal.clone(), identity.mechanism);
@@ -26,7 +27,7 @@ impl Node {
             identity,
             now_ms,
         );
-        let registered = self.security.logins.register(login, number, self.clock.wall_ms());
+        let registered = self.security.logins.register(login, before, self.clock.wall_ms());
         match &registered {
             Ok(_) if principal.name() == "ANONYMOUS" => {}
             Ok(_) => audit.logged_in(connection, &principal, mechanism, now_ms),

@@ -54,8 +54,8 @@ impl Security {
     pub fn limit_anonymous(&mut self) {
         self.authorizer = Arc::new(LimitedAnonymous::new(Arc::clone(&self.authorizer)));
         self.audit.anonymous_hint = Some(
-            "a listener without authentication reaches no tenant's names and cannot administer: \
-             authenticate, or set spec.anonymousAccess: Full in the KafkaCluster",
+            "a listener without authentication cannot administer, and reaches no name that a \
+             tenant may have: authenticate, or set spec.anonymousAccess: Full in the KafkaCluster",
         );
     }
 

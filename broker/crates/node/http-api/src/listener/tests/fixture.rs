@@ -34,6 +34,7 @@ struct FakeBroker {
     throttles: Arc<Throttles>,
     events: Mutex<Vec<String>>,
     transfer: Mutex<Transfer>,
+    meter: Arc<()>,
 }
 
 pub(super) struct Server {
@@ -60,6 +61,7 @@ impl Server {
             throttles: throttles.clone(),
             events: Mutex::default(),
             transfer: Mutex::default(),
+            meter: Arc::default(),
         });
         let listener = HttpListener::new(
             Arc::new(ApiService::new(broker.clone(), broker.clone(), throttles, LIMITS)),
@@ -70,6 +72,11 @@ impl Server {
             CpuPool::default(),
         );
         Self { broker, listener, stop: watch::Sender::new(false) }
+    }
+
+    /// Whether a connection or a request has a meter.
+    pub(super) fn is_metering(&self) -> bool {
+        Arc::strong_count(&self.broker.meter) > 1
     }
 
     /// Sets or deletes the SCRAM-SHA-512 password of `alice`.
@@ -181,6 +188,10 @@ impl Api for FakeBroker {
 impl AccessControl for FakeBroker {
     fn allows(&self, _: &Caller, _: Operation, _: Resource<'_>) -> bool {
         true
+    }
+
+    fn meter(&self, _: &ConnectionContext) -> Arc<dyn ConnectionMeter> {
+        self.meter.clone()
     }
 }
 

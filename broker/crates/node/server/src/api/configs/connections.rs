@@ -19,7 +19,7 @@ use super::resource_id::ResourceId;
 use crate::access::{Operation, Principal, Requester, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;
-use crate::logins::{Login, Viewer};
+use crate::logins::{Login, Proof, Viewer};
 
 type Entries = Result<Vec<DescribeConfigsResourceResult>, ResourceError>;
 
@@ -114,12 +114,13 @@ pub(super) fn take_revocations_of_nodes(
 
 fn is_used_by_nodes(ctx: &RequestContext, user: &str) -> bool {
     let security = ctx.security();
+    // Administrators with passwords or tokens may share the inter-broker listener.
     let is_node = |login: &Login| {
-        let (connection, principal) = (&login.connection, login.identity().principal.clone());
-        let requester =
-            Requester { principal: &principal, address: connection.peer.ip(), client_id: None };
-        (connection.is_internal || connection.role == ListenerRole::Controller)
-            && security.has_cluster_action(requester)
+        let (connection, identity) = (&login.connection, login.identity().clone());
+        let (principal, address) = (&identity.principal, connection.peer.ip());
+        let has_certificate = connection.is_internal && matches!(identity.proof, Proof::Connection);
+        (has_certificate || connection.role == ListenerRole::Controller)
+            && security.has_cluster_action(Requester { principal, address, client_id: None })
     };
     let mut own = security.sasl.to_brokers.iter().chain(&security.sasl.to_controllers);
     user == Principal::anonymous().name()

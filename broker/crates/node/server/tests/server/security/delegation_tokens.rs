@@ -23,6 +23,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::broker;
+use super::revocation::{context, open, revoke};
 use super::sasl::SaslFixture;
 use crate::support::{Broker, LocalClient};
 
@@ -291,4 +292,17 @@ async fn rejects_invalid_and_expired_tokens() {
     let response = owner.call(2, &expiry).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(rejected(&token.token_id, &token.hmac).await, wrong);
+}
+
+#[tokio::test]
+async fn revocation_of_requester_closes_session_of_owner() {
+    let broker = SaslFixture::new("").await.broker;
+    let token = call(&broker, &Principal::user("ann"), 3, &token_for("bob")).await;
+    let (client, closer) = open(&broker, context("ANONYMOUS", "CLIENTS")).unwrap();
+    assert_eq!(
+        authenticate(&client, &token.token_id, &token.hmac).await.error_code,
+        ErrorCode::NONE
+    );
+    revoke(&broker, "ann", 5, 0).await;
+    assert!(closer.is_closed());
 }

@@ -28,11 +28,14 @@ use crate::support::{Broker, LocalClient, Log, connection, deny_by_default, reco
 
 const SCRAM: Mechanism = Mechanism::Scram(ScramMechanism::Sha256);
 
-fn context(user: &str, listener: &str) -> ConnectionContext {
+pub(super) fn context(user: &str, listener: &str) -> ConnectionContext {
     connection(Principal::user(user), listener, ListenerRole::Broker)
 }
 
-fn open(broker: &Broker, context: ConnectionContext) -> Result<(LocalClient, Closer), BadRequest> {
+pub(super) fn open(
+    broker: &Broker,
+    context: ConnectionContext,
+) -> Result<(LocalClient, Closer), BadRequest> {
     let closer = context.closer.clone();
     let client = LocalClient::new(&broker.node, context);
     client.0.admit()?;
@@ -43,7 +46,7 @@ fn client(broker: &Broker, user: &str) -> LocalClient {
     open(broker, context(user, "PLAINTEXT")).expect("user should be admitted").0
 }
 
-async fn revoke(broker: &Broker, user: &str, number: i64, certificates: i64) {
+pub(super) async fn revoke(broker: &Broker, user: &str, number: i64, certificates: i64) {
     let revocation = Revocation { number, certificates, expires_ms: 0 };
     let stored = broker.node.cluster.image.load().revocations.clone();
     broker.commit(stored.record(user, revocation, broker.node.clock.wall_ms()).as_slice()).await;
@@ -152,7 +155,11 @@ async fn rejects_revocation_of_node_and_request_for_other_broker() {
     let broker = SaslFixture::new("").await.broker;
     let _operator =
         open(&broker, ConnectionContext { is_internal: true, ..context("operator", "X") });
-    let admin = broker.local("PLAINTEXT", ListenerRole::Broker);
+    let shared = ConnectionContext { is_internal: true, ..context("ANONYMOUS", "CLIENTS") };
+    let (admin, _) = open(&broker, shared).unwrap();
+    admin.log_in().await;
+    let own = requests::set_config(REVOCATIONS_RESOURCE, "", "alice", "5 0 0");
+    assert_eq!(admin.call(1, &own).await.responses[0].error_code, ErrorCode::NONE);
     for user in ["node", "operator", "ANONYMOUS"] {
         let request = requests::set_config(REVOCATIONS_RESOURCE, "", user, "5 5 0");
         let message = admin.call(1, &request).await.responses.remove(0).error_message.unwrap();
@@ -228,12 +235,14 @@ async fn ranks_recent_traffic_of_clients_that_reconnect() {
     for _ in 0..20 {
         earlier.work().await.unwrap();
     }
+    let quiet = [(); 20].map(|()| client(&broker, "quiet"));
     let ranking = async |client| {
         let (order, limit) = (TrafficOrder::Requests, 2);
         let rows: Vec<ClientTraffic> =
             query(client, ConnectionsQuery::Traffic { interval_ms: 1_000, order, limit }).await;
-        let row =
-            |it: &ClientTraffic| format!("{} {} {}", it.user, it.connections, it.traffic.requests);
+        let row = |ClientTraffic { user, client_id, address, connections, traffic }: &_| {
+            format!("{user} {client_id} {address} {connections} {}", traffic.requests)
+        };
         rows.iter().map(row).collect::<Vec<_>>()
     };
     let load = async {
@@ -242,11 +251,12 @@ async fn ranks_recent_traffic_of_clients_that_reconnect() {
             client(&broker, "bank.a").work().await.unwrap();
             follower.call(12, &fetch).await;
         }
+        quiet[0].work().await.unwrap();
         for _ in 0..2 {
             earlier.work().await.unwrap();
         }
     };
     let (all, own, ()) = tokio::join!(ranking(&admin), ranking(&shop), load);
-    assert_eq!(all, ["bank.a 5 5", "shop.b 1 2"]);
-    assert_eq!(own, ["shop.b 1 2", "shop.a 1 0"]);
+    assert_eq!(all, ["bank.a app 10.0.0.9 5 5", "shop.b app 10.0.0.9 1 2"]);
+    assert_eq!(own, ["shop.b app 10.0.0.9 1 2", "shop.a app 10.0.0.9 1 0"]);
 }
