@@ -79,6 +79,10 @@ pub(super) struct Entry {
     /// Whether the user may have a certificate from the operator. Release 0.5.0 did not record it.
     #[serde(rename = "hasCertificate", default, skip_serializing_if = "Option::is_none")]
     pub has_certificate: Option<bool>,
+    /// Set while `passwordFrom` has a revoked password: the version of that Secret, or empty until
+    /// it has been read.
+    #[serde(rename = "revokedSource", default, skip_serializing_if = "Option::is_none")]
+    pub revoked_source: Option<String>,
 }
 
 impl Recorded for Entry {
@@ -86,7 +90,8 @@ impl Recorded for Entry {
 
     fn merge(self, stored: &Self) -> Self {
         let has_certificate = self.has_certificate.max(stored.has_certificate);
-        Self { revoke: self.revoke.max(stored.revoke), has_certificate, ..self }
+        let revoked_source = self.revoked_source.or_else(|| stored.revoked_source.clone());
+        Self { revoke: self.revoke.max(stored.revoke), has_certificate, revoked_source, ..self }
     }
 }
 
@@ -114,7 +119,8 @@ impl Entry {
         entry
     }
 
-    /// A placeholder for the deleted resource, through which all of its access is revoked.
+    /// A placeholder for the deleted resource, through which all of its access is revoked. Its
+    /// type leaves it to `has_certificate` whether that includes certificates.
     #[must_use]
     pub(super) fn claimant(&self, uid: &str, key: &ClusterKey) -> Option<Claimant> {
         let resource = json!({
@@ -126,7 +132,7 @@ impl Entry {
             },
             "spec": {
                 "clusterRef": {"name": key.cluster, "namespace": key.namespace},
-                "authentication": {"type": "tls"},
+                "authentication": {"type": "tls-external"},
             },
         });
         let resource = Arc::new(serde_json::from_value(resource).ok()?);

@@ -22,7 +22,7 @@ const OWN_RECORDS_MAX: usize = 20_000;
 /// Why a user's credentials are revoked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// The resource has given up the user, or its namespace has no KafkaTenant any more.
+    /// The resource has given up the user, and no other waits for it.
     Released,
     /// `authentication.revoke` was raised.
     Requested,

@@ -508,8 +508,7 @@ async fn chosen(
     }
     let bytes = found.data.as_ref().and_then(|data| data.get(key));
     if revoked.is_some() && bytes == revoked.as_ref() {
-        let message = format!("key {key} of Secret {name} has the revoked password: change it");
-        return Ok(Err(UserStep::stall(Reason::PasswordRevoked, message)));
+        return Ok(Err(password_revoked(source)));
     }
     let password = bytes.map_or(Err("is missing"), |bytes| password::chosen(&bytes.0));
     Ok(password.map_err(|why| {
@@ -518,6 +517,37 @@ async fn chosen(
             format!("key {key} of Secret {name} {why}: correct it"),
         )
     }))
+}
+
+/// The version of the `passwordFrom` Secret, if it has a password from before `revoke`. Without a
+/// credential in the user's own Secret to compare, it has one until it differs from the `known`
+/// version. A digest would be exact, but would let readers of the ledger guess the password.
+pub(super) async fn revoked_source(
+    client: &Client,
+    resource: &KafkaUser,
+    known: &str,
+    revoke: i64,
+) -> kube::Result<Option<String>> {
+    let Some(PasswordSource { name, key }) = &resource.spec.authentication.password_from else {
+        return Ok(None);
+    };
+    let api: Api<Secret> =
+        Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
+    let source = api.get(name).await?;
+    let [uid, version] = [source.uid(), source.resource_version()].map(Option::unwrap_or_default);
+    let version = format!("{uid}/{version}/{key}");
+    let own = read(client, resource).await?.filter(|own| secret::issued_under(own).is_some());
+    let is_revoked = own.map_or(known.is_empty() || known == version, |mut own| {
+        let chosen = source.data.as_ref().and_then(|data| data.get(key));
+        secret::take_revoked(&mut own, revoke).is_some_and(|it| Some(&it) == chosen)
+    });
+    Ok(is_revoked.then_some(version))
+}
+
+#[must_use]
+pub(super) fn password_revoked(PasswordSource { name, key }: &PasswordSource) -> UserStep {
+    let message = format!("key {key} of Secret {name} has the revoked password: change it");
+    UserStep::stall(Reason::PasswordRevoked, message)
 }
 
 /// Writes a Secret if it changed, optionally as a dry run. Returns a blocking step if the write is

@@ -39,6 +39,14 @@ pub(super) fn may_take_over(user: &User, observed: &ObservedUsers) -> bool {
     })
 }
 
+/// The tenant whose prefix the user has, if it is the stored owner. A stale owner counts, because a
+/// change by hand, or a crash after a change, does not transfer the user.
+#[must_use]
+pub(super) fn owning_tenant<'a>(name: &'a str, observed: &ObservedUsers) -> Option<&'a str> {
+    let (namespace, _) = name.split_once('.')?;
+    (observed.owners.as_ref()?.get(name)?.owner == namespace).then_some(namespace)
+}
+
 /// The owner to store (`Some(Some(_))`) or delete (`Some(None)`) after the planned `step`.
 /// `is_held` is whether the operator's own records showed the user as the resource's before it.
 #[must_use]

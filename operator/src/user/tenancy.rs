@@ -13,7 +13,7 @@ use super::ownership::{Claimant, Entity, OwnershipClaim};
 use super::password::is_marked;
 use super::plan::ObservedUsers;
 use super::step::{UserChange, UserStep};
-use super::takeover::may_take_over;
+use super::takeover::{may_take_over, owning_tenant};
 use super::validate::{DENY, User, entries, is_tenant_oauth};
 use crate::condition::Health;
 use crate::kafka::{AclEntry, principal};
@@ -254,7 +254,8 @@ pub(super) fn never_permitted(
 /// A tenant's resource deletes no such user. It takes over only one that its namespace owns,
 /// without ACLs beyond the grant or a credential that the operator did not create: `passwordFrom`
 /// does not prove that the tenant knows the current password. A resource in the cluster's namespace
-/// may take over a user with such a credential, but does not delete it before that.
+/// may take over a user with such a credential, but does not delete it before that. It never
+/// touches a tenant's user, whose resource may not have been applied yet.
 #[must_use]
 pub(super) fn prevent_takeover(
     user: &User,
@@ -269,7 +270,16 @@ pub(super) fn prevent_takeover(
     let has_foreign_password =
         credentials.is_some_and(|all| all.values().any(|it| !is_marked(*it)));
     if !user.resource.is_cross_namespace() {
-        return (user.is_leaving && has_foreign_password).then_some(UserStep::Release);
+        let (name, tenant) = (&user.name, owning_tenant(&user.name, observed));
+        if user.is_leaving {
+            return (has_foreign_password || tenant.is_some()).then_some(UserStep::Release);
+        }
+        let message = format!(
+            "user {name} belongs to the tenant in namespace {}: recreate this KafkaUser with a \
+             different userName, or after `barnabas user owner {name} --clear`",
+            tenant?
+        );
+        return Some(UserStep::stall(Reason::NameReserved, message));
     }
     if user.is_leaving {
         return Some(UserStep::Release);
@@ -406,13 +416,6 @@ pub(super) fn reserve_tenant_users<'a>(
         decisions.foreign.insert(uid.clone());
         decisions.rejected.insert(uid, Violation { rule: Reason::NameReserved, message });
     }
-}
-
-/// Whether no KafkaTenant selects the resource's namespace.
-#[must_use]
-pub(super) fn is_ungranted(resource: &KafkaUser, decisions: &TenancyDecisions) -> bool {
-    let violation = resource.uid().and_then(|uid| decisions.rejected.get(&uid));
-    violation.is_some_and(|it| it.rule == Reason::NotGranted)
 }
 
 /// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant

@@ -65,8 +65,10 @@ impl UserReconciler {
         let cluster_info = ClusterInfo { cluster: &cluster, trust: &trust };
         let mut observed = observe(&self.admin, &watched).await?;
         let held: BTreeSet<String> = managed.iter().map(|user| user.name.clone()).collect();
-        let due = self.due_revocations(&managed, decisions, loaded.is_ok()).await;
+        let heirs = self.heirs(&managed, decisions);
+        let due = self.due_revocations(&managed, &heirs, loaded.is_ok()).await;
         let saved = Box::pin(self.revoke(&due, &watched, &mut observed, full)).await?;
+        Box::pin(self.track_sources(&managed)).await;
         let prepared = match loaded.and(saved) {
             Ok(()) => self.prepare(&granted, &observed, decisions, cluster_info, full).await,
             Err(error) => Err(ReconcileError::Kube(error)),
@@ -99,6 +101,7 @@ impl UserReconciler {
         }
         Box::pin(self.confirm(&held, &cluster, &mut observed)).await?;
         let reports = self.reports(users, &steps, &restricted, &observed, decisions, &cluster);
+        self.record_heirs(&reports, &heirs);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
     }
@@ -293,6 +296,12 @@ impl UserReconciler {
             ) {
                 (Err(step), _) if !user.is_leaving => *step,
                 (_, Some(Err(step))) => step.clone(),
+                _ if let Some(source) = &authentication.password_from
+                    && !user.is_leaving
+                    && self.revoked_source(user).is_some() =>
+                {
+                    secrets::password_revoked(source)
+                }
                 _ if cluster.ignores_acls() && !user.acls.is_empty() => {
                     let message = "the cluster has authorization.type: none, so that every user \
                                    has full access: remove spec.acls, or enable authorization";

@@ -81,6 +81,7 @@ impl UserReconciler {
         let (old, mut entry) = (self.ledger.get(&uid), Entry::new(resource, claims, id));
         let is_unrevoked = revocation::requested(resource) == 0;
         entry.revoke = old.and_then(|it| it.revoke).or(is_unrevoked.then_some(0));
+        entry.revoked_source = old.and_then(|it| it.revoked_source.clone());
         entry.has_certificate =
             Some(revocation::is_tls(resource) || revocation::has_certificate(resource, old));
         self.ledger.put(&uid, entry);
@@ -200,7 +201,14 @@ impl UserReconciler {
                     self.record_successor(&uid, &found);
                     self.ledger.remove(&uid);
                 }
-                Ok(found) if !found.as_ref().is_some_and(is_same) => self.ledger.mark_deleted(&uid),
+                Ok(found) if !found.as_ref().is_some_and(is_same) => {
+                    // After a restore, a resource may have a new UID or not be applied yet.
+                    if self.ledger.get(&uid).is_some_and(|it| self.is_of_another_cluster(it)) {
+                        self.ledger.remove(&uid);
+                    } else {
+                        self.ledger.mark_deleted(&uid);
+                    }
+                }
                 Err(error) if is_retriable(&error) => {}
                 _ => {
                     self.unconfirmed.insert(uid, Instant::now());
@@ -273,6 +281,9 @@ impl UserReconciler {
         decisions: &TenancyDecisions,
         stopped: Option<Health>,
     ) -> Result<(), ReconcileError> {
+        for user in users.iter().filter(|user| is_deleted(&user.resource)) {
+            self.ledger.mark_deleted(&user.resource.uid().unwrap_or_default());
+        }
         self.save_records().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");

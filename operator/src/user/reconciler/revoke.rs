@@ -4,7 +4,9 @@
 //! another number, and from then on the record drives the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use barnabas_crds::KafkaUser;
 use barnabas_crds::user::AuthenticationType;
 use barnabas_security::oauth_group;
 use barnabas_security::sasl::ScramMechanism;
@@ -21,23 +23,66 @@ use super::super::secrets::{self, PreparedSecrets};
 use super::super::step::{UserStep, applies_spec};
 use super::super::tenancy;
 use super::super::validate::User;
-use super::records::has_finalizer;
+use super::records::is_deleted;
+use super::report::UserReport;
 use super::{UserReconciler, WRITES};
 use crate::connections::ClusterTrust;
 use crate::failure::ReconcileError;
 use crate::kafka::{Error, Revocations};
 use crate::reason::Reason;
-use crate::tenant::TenancyDecisions;
+use crate::tenant::{TenancyDecisions, is_name_rejected};
 
 type Steps = BTreeMap<String, UserStep>;
+/// The resources that continue leaving users, by user name.
+pub(super) type Heirs = BTreeMap<String, Arc<KafkaUser>>;
 
 impl UserReconciler {
+    /// Finds the other resources of their namespaces that wait for the leaving `managed` users. If
+    /// the same change in one resource would revoke, it is no handover.
+    pub(super) fn heirs(&self, managed: &[&User], decisions: &TenancyDecisions) -> Heirs {
+        let leaving = managed.iter().filter(|user| user.is_leaving && !self.is_requested(user));
+        let leaving: BTreeMap<&String, &User> = leaving.map(|user| (&user.name, *user)).collect();
+        if leaving.is_empty() {
+            return Heirs::new();
+        }
+        let (mut heirs, mut live) = (Heirs::new(), self.context.members_of(&self.key));
+        live.retain(|it| {
+            !is_deleted(it) && tenancy::is_permitted(it, decisions) && !is_name_rejected(it)
+        });
+        live.sort_by_key(|it| it.creation_timestamp());
+        for new in live {
+            for user in new.user_names().iter().filter_map(|name| leaving.get(name)) {
+                if new.metadata.namespace == user.resource.metadata.namespace
+                    && new.metadata.name != user.resource.metadata.name
+                    && revocation::requested(&new) <= self.handled(user)
+                    && (revocation::is_tls(&new) || !self.has_certificate(user))
+                {
+                    heirs.entry(user.name.clone()).or_insert_with(|| Arc::clone(&new));
+                }
+            }
+        }
+        heirs
+    }
+
+    /// Records the heirs of released users, so that deleting one revokes even if it never becomes
+    /// ready. The holder of a token or of another CA's certificate could reconnect anyway.
+    pub(super) fn record_heirs(&mut self, reports: &[UserReport], heirs: &Heirs) {
+        let released = reports.iter().filter(|it| it.release && it.user.owner.is_none());
+        for user in released.map(|it| &it.user).filter(|it| self.holds(it)).collect::<Vec<_>>() {
+            let heir = heirs.get(&user.name).filter(|_| revocation::is_certifiable(&user.name));
+            let Some(heir) = heir else { continue };
+            self.record_successor(&user.resource.uid().unwrap_or_default(), heir);
+            let (uid, revoke) = (heir.uid().unwrap_or_default(), revocation::requested(heir));
+            self.ledger.update(&uid, |entry| entry.revoke = Some(revoke));
+        }
+    }
+
     /// The revocations that the `managed` users need, whether or not their specs can be applied.
     /// Unless the ledger `is_loaded`, only releases are known.
     pub(super) async fn due_revocations<'a>(
         &mut self,
         managed: &[&'a User],
-        decisions: &TenancyDecisions,
+        heirs: &Heirs,
         is_loaded: bool,
     ) -> Vec<(&'a User, Cause)> {
         let (mut due, mut reads) = (Vec::new(), Vec::new());
@@ -48,9 +93,9 @@ impl UserReconciler {
             if protected.contains(&user.name) || oauth_group(&user.name).is_some() {
                 continue;
             }
-            if user.is_leaving || tenancy::is_ungranted(resource, decisions) {
-                let is_done =
-                    self.revocations.get(&user.name).is_some_and(|it| it.released_by == uid);
+            if user.is_leaving {
+                let is_done = heirs.contains_key(&user.name)
+                    || self.revocations.get(&user.name).is_some_and(|it| it.released_by == uid);
                 due.extend((!is_done).then_some((user, Cause::Released)));
             } else if is_loaded && self.is_requested(user) {
                 let client = self.context.client.clone();
@@ -123,6 +168,10 @@ impl UserReconciler {
                 self.ledger.update(&uid, |entry| {
                     entry.revoke = entry.revoke.max(Some(revocation::requested(resource)));
                     entry.has_certificate = Some(revocation::is_tls(resource));
+                    let is_chosen = resource.spec.authentication.password_from.is_some();
+                    if is_chosen && *cause == Cause::Requested {
+                        entry.revoked_source = Some(String::new());
+                    }
                 });
             }
         }
@@ -225,14 +274,12 @@ impl UserReconciler {
     }
 
     /// Removes the entry of a deleted resource of an earlier cluster. The current one may have its
-    /// CAs, so the certificate is revoked, unless the resource was restored with its finalizer.
+    /// CAs, so the certificate is revoked.
     pub(super) fn forget(&mut self, uid: &str) {
         let Some(entry) = self.ledger.get(uid).cloned() else { return };
-        if entry.has_certificate != Some(false) {
+        if entry.has_certificate == Some(true) {
             let Ok(trust) = self.context.trust(&self.key) else { return };
-            let mut kept = self.protected_names();
-            let restored = self.context.members_of(&self.key).into_iter();
-            kept.extend(restored.filter(|it| has_finalizer(it)).flat_map(|it| it.user_names()));
+            let kept = self.protected_names();
             let now = Timestamp::now().as_millisecond();
             let is_due = |name: &&String| revocation::is_certifiable(name) && !kept.contains(name);
             for name in entry.users.iter().filter(is_due) {
@@ -242,6 +289,27 @@ impl UserReconciler {
             }
         }
         self.ledger.remove(uid);
+    }
+
+    /// Updates the `revoked_source` of the `users`. It stays if a Secret cannot be read.
+    pub(super) async fn track_sources(&mut self, users: &[&User]) {
+        let mut reads = Vec::new();
+        for user in users.iter().filter(|user| !user.is_leaving) {
+            let Some(known) = self.revoked_source(user).cloned() else { continue };
+            let (client, revoke) = (&self.context.client, self.handled(user));
+            reads.push(async move {
+                let found = secrets::revoked_source(client, &user.resource, &known, revoke).await;
+                (user.resource.uid().unwrap_or_default(), found.unwrap_or(Some(known)))
+            });
+        }
+        let found: Vec<_> = futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        for (uid, source) in found {
+            self.ledger.update(&uid, |entry| entry.revoked_source = source);
+        }
+    }
+
+    pub(super) fn revoked_source(&self, user: &User) -> Option<&String> {
+        self.ledger.get(&user.resource.uid()?)?.revoked_source.as_ref()
     }
 
     /// Holds back new users of namespaces with too many records.

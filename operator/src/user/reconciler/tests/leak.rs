@@ -25,6 +25,7 @@ type Step = fn(&World);
 
 const TYPES: [&str; 2] = ["scram-sha-512", "tls"];
 const USER: &str = "shop.app";
+const RENAMED: Id = ("shop", "renamed");
 
 /// Three brokers with listeners for passwords, certificates and ServiceAccounts.
 async fn cluster() -> World {
@@ -135,6 +136,24 @@ fn restore_resource(world: &mut World, spec: &Value, mut secret: Secret) {
     world.set_finalizer(TENANT, true);
     secret.metadata.owner_references = None;
     world.api.put("secrets", TENANT, json!(secret));
+}
+
+async fn delete_during_hibernation(world: &mut World) {
+    let awake = world.cluster.clone();
+    let cluster = world.cluster.as_mut().unwrap();
+    cluster.spec.hibernate = true;
+    cluster.status.as_mut().unwrap().brokers = Some("0/1".to_owned());
+    world.delete(TENANT);
+    world.settle().await;
+    world.cluster = awake;
+    world.restart();
+}
+
+/// Writes the Secret that `passwordFrom` names.
+fn put_source(world: &World, version: &str, password: &str) {
+    let metadata = json!({"name": "chosen", "uid": "source", "resourceVersion": version});
+    let data = json!({"password": k8s_openapi::ByteString(password.into())});
+    world.api.put("secrets", ("shop", "chosen"), json!({"metadata": metadata, "data": data}));
 }
 
 #[tokio::test]
@@ -294,6 +313,75 @@ async fn chosen_password_is_locked_out_until_it_differs() {
 }
 
 #[tokio::test]
+async fn chosen_password_stays_locked_out_without_own_secret() {
+    for is_lost_first in [false, true] {
+        let mut world = cluster().await;
+        let mut spec = with_password_from(&world, "shop");
+        put_source(&world, "1", "leaked");
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        let old = secret(&world, TENANT);
+        spec["authentication"]["revoke"] = json!(1);
+        world.apply(TENANT, &spec);
+        if !is_lost_first {
+            world.settle().await;
+            // A new label also changes the version.
+            put_source(&world, "2", "leaked");
+            world.settle().await;
+        }
+        world.api.remove("secrets", TENANT);
+        for _ in 0..2 {
+            world.restart();
+            world.settle().await;
+            assert_eq!(stalled(&world, TENANT).as_deref(), Some("PasswordRevoked"));
+            assert!(world.kafka.account(USER).passwords.is_empty());
+        }
+        put_source(&world, "3", "new");
+        world.settle().await;
+        assert_replaced(&world, &old);
+    }
+}
+
+#[tokio::test]
+async fn password_changed_with_revoke_works_unless_it_was_already_issued() {
+    for is_issued in [false, true] {
+        let mut world = cluster().await;
+        let mut spec = with_password_from(&world, "shop");
+        world.apply(TENANT, &spec);
+        world.settle().await;
+        put_source(&world, "2", "new");
+        if is_issued {
+            world.reconcile(Some(TENANT)).await.unwrap();
+        }
+        spec["authentication"]["revoke"] = json!(1);
+        world.apply(TENANT, &spec);
+        world.reconcile(Some(TENANT)).await.unwrap();
+        assert_eq!(is_ready(&world), !is_issued);
+        world.api.remove("secrets", TENANT);
+        world.settle().await;
+        assert_eq!(is_ready(&world), !is_issued);
+    }
+}
+
+#[tokio::test]
+async fn missing_grant_revokes_only_on_request() {
+    for type_ in TYPES {
+        let (mut world, old) = leaked(type_).await;
+        for revoke in [None, Some(1)] {
+            world.tenants.remove("shop");
+            apply(&mut world, type_, revoke).await;
+            assert!(world.kafka.account(USER).acls.is_empty());
+            assert_eq!(stored(&world).number > 0, revoke.is_some());
+            assert_eq!(works(&world, &old), revoke.is_none());
+            world.tenants.insert("shop", json!({}));
+            world.settle().await;
+            assert!(is_ready(&world));
+        }
+        assert_replaced(&world, &old);
+    }
+}
+
+#[tokio::test]
 async fn rejects_certificate_from_before_renewal_only_once_revoked() {
     let (mut world, _) = leaked("tls").await;
     let trust = world.worker.context.trust(&cluster_key()).unwrap();
@@ -344,15 +432,14 @@ async fn revokes_although_spec_is_rejected_or_secret_is_lost() {
 
 #[tokio::test]
 async fn taking_certificate_away_revokes_it() {
-    let edits: [fn(&mut World); 5] = [
+    let edits: [fn(&mut World); 4] = [
         |world| world.delete(TENANT),
         |world| world.api.remove(USERS, TENANT),
-        |world| drop(world.tenants.remove("shop")),
-        |world| world.apply(TENANT, &spec("scram-sha-512", None)),
         |world| {
-            world.api.remove(USERS, TENANT);
-            start(world, "with-the-same-cas");
+            world.tenants.remove("shop");
+            world.delete(TENANT);
         },
+        |world| world.apply(TENANT, &spec("scram-sha-512", None)),
     ];
     for edit in edits {
         let (mut world, old) = leaked("tls").await;
@@ -426,13 +513,101 @@ async fn new_resource_lost_secret_and_handover_revoke_nothing() {
         world.restart();
         world.settle().await;
         assert!(is_ready(&world));
-        let renamed = ("shop", "renamed");
-        world.apply(renamed, &spec);
+        world.apply(RENAMED, &spec);
         world.settle().await;
         world.delete(TENANT);
         world.settle().await;
-        assert!(works(&world, &secret(&world, renamed)));
+        assert!(works(&world, &secret(&world, RENAMED)));
         assert!(world.kafka.state().revocations.is_empty());
+    }
+}
+
+#[tokio::test]
+async fn any_handover_leaves_revocation_to_successor() {
+    for (type_, is_stopped) in TYPES.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        for is_blocked in [false, true] {
+            let mut world = cluster().await;
+            apply(&mut world, type_, Some(4)).await;
+            let (old, mut spec) = (secret(&world, TENANT), spec(type_, None));
+            spec["userName"] = json!("app");
+            world.apply(RENAMED, &spec);
+            if is_blocked {
+                world.api.put("secrets", RENAMED, json!({"metadata": {"name": "renamed"}}));
+            }
+            world.settle().await;
+            if is_stopped {
+                delete_during_hibernation(&mut world).await;
+            }
+            world.delete(TENANT);
+            world.settle().await;
+            assert_eq!((world.users().len(), stored(&world).number), (1, 0));
+            if is_blocked {
+                world.delete(RENAMED);
+            } else {
+                assert!(works(&world, &secret(&world, RENAMED)));
+                spec["authentication"]["revoke"] = json!(1);
+                world.apply(RENAMED, &spec);
+            }
+            world.restart();
+            world.settle().await;
+            assert!(stored(&world).number > 0 && (type_ != "tls" || !works(&world, &old)));
+        }
+    }
+}
+
+#[tokio::test]
+async fn successor_cannot_keep_certificate_that_an_edit_would_revoke() {
+    let mut rejected = spec("tls", None);
+    rejected["acls"] = reads(&["salaries"])["acls"].take();
+    for (id, mut spec) in [
+        (RENAMED, spec("tls", Some(1))),
+        (RENAMED, spec("scram-sha-512", None)),
+        (RENAMED, rejected),
+        (TENANT, spec("tls", None)),
+    ] {
+        let (mut world, old) = leaked("tls").await;
+        world.api.remove(USERS, TENANT);
+        spec["userName"] = json!("app");
+        world.apply(id, &spec);
+        world.reconcile(None).await.unwrap();
+        assert!(!works(&world, &old), "{spec}");
+    }
+}
+
+#[tokio::test]
+async fn restore_revokes_only_users_whose_deletion_was_seen() {
+    for (is_deleted, is_late) in [(false, false), (false, true), (true, false), (true, true)] {
+        let (mut world, old) = leaked("tls").await;
+        if is_deleted {
+            delete_during_hibernation(&mut world).await;
+        }
+        world.api.remove(USERS, TENANT);
+        world.api.remove("secrets", TENANT);
+        start(&mut world, "restored");
+        set_phase(&mut world, RestorePhase::ReconcilingUsers);
+        world.restart();
+        if is_late {
+            world.settle().await;
+        }
+        apply(&mut world, "tls", None).await;
+        assert!(is_open(&world) && is_ready(&world));
+        assert_eq!(works(&world, &old), !is_deleted);
+    }
+}
+
+#[tokio::test]
+async fn entry_without_type_does_not_lock_out_external_user() {
+    for (cluster_id, is_deleted) in [("first", false), ("restored", false), ("restored", true)] {
+        let mut world = cluster().await;
+        let entry = json!({
+            "namespace": "kafka", "name": "app", "clusterId": "first", "users": ["app"],
+            "isDeleted": is_deleted,
+        });
+        world.worker.ledger.put("old", serde_json::from_value(entry).unwrap());
+        start(&mut world, cluster_id);
+        world.apply(HOME, &spec("tls-external", None));
+        world.settle().await;
+        assert_eq!(reason(&world, HOME, "Ready").as_deref(), Some("InSync"));
     }
 }
 

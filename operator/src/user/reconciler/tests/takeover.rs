@@ -225,6 +225,29 @@ async fn cluster_namespace_cannot_take_tenant_user_in_any_order() {
 }
 
 #[tokio::test]
+async fn stored_owner_decides_although_cluster_namespace_arrives_first() {
+    let own = ("kafka", "shop.app");
+    for (holder, expected) in [(TENANT, Some("NameReserved")), (own, None)] {
+        for has_finalizer in [false, true] {
+            let (mut source, mut world) = (World::new().await, World::new().await);
+            source.apply(holder, &with_password_from(&source, holder.0));
+            source.settle().await;
+            let before = source.kafka.account("shop.app");
+            world.kafka.state().users.clone_from(&source.kafka.state().users);
+            world.kafka.state().owners.clone_from(&source.kafka.state().owners);
+            world.apply(own, &with_password_from(&world, own.0));
+            world.set_finalizer(own, has_finalizer);
+            world.settle().await;
+            assert_eq!(stalled(&world, own).as_deref(), expected);
+            assert!(holder == own || world.kafka.account("shop.app") == before);
+            world.apply(TENANT, &with_password_from(&world, "shop"));
+            world.settle().await;
+            assert_eq!(stalled(&world, holder), None);
+        }
+    }
+}
+
+#[tokio::test]
 async fn tenant_cannot_displace_user_of_cluster_namespace() {
     let (mut world, own) = (World::new().await, ("kafka", "shop.app"));
     for (id, topic) in [(own, "salaries"), (TENANT, "shop.a")] {
