@@ -64,7 +64,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     ensure!(by_certificate.topics()?.is_empty(), "a deleted user has ACLs");
     ensure!(!by_password.can_authenticate()?, "a deleted user has a password");
     ensure!(device.receive("orders")?.lines().count() == 100, "the mTLS user misses records");
-    ensure!(leaked.topics().is_err(), "a revoked certificate works again");
+    ensure!(!leaked.can_authenticate()?, "a revoked certificate works again");
     compare(&content(fixture, app)?, &expected)?;
     let next = consume(app, 1)?;
     ensure!(next.trim() == "40", "the group continued at offset {next}");

@@ -1,4 +1,4 @@
-//! A revocation ends the HTTP connections and consumer instances of a certificate, and so does a CRL.
+//! A revocation or a CRL ends the HTTP connections of a certificate.
 
 use std::fs;
 use std::sync::Arc;
