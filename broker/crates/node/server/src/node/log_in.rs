@@ -44,8 +44,8 @@ impl Node {
         let close_rejected = || {
             for login in self.security.logins.list(None) {
                 if login.is_rejected_by_crl() && !login.connection.closer.is_closed() {
-                    login.connection.closer.close();
                     crate::audit::revoked(&login.user, 1);
+                    login.connection.closer.close();
                 }
             }
         };
