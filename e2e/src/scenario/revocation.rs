@@ -272,6 +272,8 @@ fn client_sockets(fixture: &Fixture<'_>) -> Result<Vec<String>> {
         let found = lines.lines().filter_map(|line| line.split_whitespace().nth(3));
         peers.extend(found.map(|peer| peer.replace("[::ffff:", "").replace(']', "")));
     }
+    // The CLI's port forwards outlive it for a moment.
+    peers.retain(|peer| !peer.starts_with("127.0.0.1:"));
     peers.sort();
     Ok(peers)
 }

@@ -103,7 +103,7 @@ impl Crls {
                         && !scope.only_contains_attribute_certs
                         && scope.only_some_reasons.is_none() =>
                 {
-                    is_of_cas |= scope.only_contains_ca_certs
+                    is_of_cas |= scope.only_contains_ca_certs;
                 }
                 _ => return Err("has a partial or indirect CRL, which is not supported".to_owned()),
             }
