@@ -219,6 +219,8 @@ impl<'a> Walkthrough<'a> {
         page.run(&self.shell, "drain 2")?;
         let drain = page.take("drain-2=true")?;
         page.finish()?;
+        // The scale-up may still be restarting brokers, and the tool rejects one that is down.
+        self.fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
         let page = Page::section(
             "docs/operations/scale.md",
             "Move partitions by hand",

@@ -33,7 +33,7 @@ struct Oidc<'a> {
 }
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOL))?;
+    fixture.apply(&cluster(LISTENERS))?;
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     for topic in [TOPIC, "salaries"] {
         fixture.apply(&topic_manifest(CLUSTER, topic, "  partitions: 1\n"))?;
@@ -52,6 +52,10 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     oidc.check_principals(&provider)?;
     ensure!(!provider.saw_broker_credentials(), "a broker sent credentials to the issuer");
     oidc.replace_provider(&provider)
+}
+
+fn cluster(listeners: &str) -> String {
+    format!("{}  anonymousAccess: Full\n", cluster_with(CLUSTER, listeners, POOL))
 }
 
 impl Oidc<'_> {
@@ -170,8 +174,7 @@ impl Oidc<'_> {
     fn apply_listener(&self, provider: &Provider, ca_secret: &str) -> Result<()> {
         let listeners = self.page.configuration("jwksUrl")?.replace("  listeners:\n", LISTENERS);
         let listeners = listeners.replace("https://id.example.com", &provider.origin());
-        let cluster = cluster_with(CLUSTER, &listeners.replace(CA_SECRET, ca_secret), POOL);
-        self.fixture.apply(&format!("{cluster}  anonymousAccess: Full\n"))
+        self.fixture.apply(&cluster(&listeners.replace(CA_SECRET, ca_secret)))
     }
 
     fn create_ca_secret(&self, provider: &Provider, name: &str) -> Result<()> {
