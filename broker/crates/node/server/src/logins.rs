@@ -19,7 +19,7 @@ pub(crate) use self::viewer::Viewer;
 
 /// Measurements that run at once for one viewer.
 const VIEWER_SAMPLES_MAX: usize = 16;
-/// Measurements that run at once. Does not limit the viewers of all connections.
+/// Measurements that run at once. Administrators are exempt.
 const SAMPLES_MAX: usize = 128;
 
 /// The registry of logins. A request takes none of its locks.
@@ -54,8 +54,8 @@ pub(crate) struct Revoked;
 pub(crate) struct TooManySamples;
 
 impl Logins {
-    /// Registers a login whose credential was read under the revocations `before`. Without them, the
-    /// connection's certificate is checked.
+    /// Registers a login whose credential was read under the revocations `before`. Without them,
+    /// the connection's certificate is checked.
     pub(crate) fn register(
         self: &Arc<Self>,
         login: Login,

@@ -9,9 +9,9 @@ use super::Node;
 use crate::logins::{Identity, Login, Registration, Revoked};
 
 impl Node {
-    /// Registers and audits an authenticated connection. `before` has the revocations
-    /// of the image that supplied the credential, or `None` if no credential was looked up.
-    /// `listener` is the Kafka listener whose security applies.
+    /// Registers and audits an authenticated connection. `listener` is the Kafka listener whose
+    /// security applies. `before` has the revocations of the image that supplied the credential,
+    /// or is `None` if no credential was looked up.
     pub(crate) fn log_in(
         &self,
         connection: &Arc<ConnectionContext>,
