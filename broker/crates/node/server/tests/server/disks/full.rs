@@ -33,6 +33,9 @@ impl DiskBroker {
         self.create("filler", 1).await;
         let filler = replica::find(&self.node, "filler", 0);
         self.disk.limit_capacity(400_000);
+        // The first sync creates the journal, which would otherwise take the reserve afterwards.
+        self.produce(&filler).expect("an empty volume should have space");
+        until("the first sync", async || filler.high_watermark() == 1).await;
         while self.produce(&filler).is_ok() {}
     }
 
