@@ -31,7 +31,7 @@ pub struct LogConfig {
     pub local_retention: Option<LocalRetention>,
     /// `min.compaction.lag.ms`.
     pub min_compaction_lag_ms: i64,
-    /// `max.compaction.lag.ms`; `i64::MAX` no limit.
+    /// The age at which dirty records are due, below `max.compaction.lag.ms`; `i64::MAX` no limit.
     pub max_compaction_lag_ms: i64,
     /// `delete.retention.ms`: tombstone retention in a compacted log.
     pub delete_retention_ms: i64,

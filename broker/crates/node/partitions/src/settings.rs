@@ -61,6 +61,11 @@ impl Settings {
     #[must_use]
     pub fn new(config: &TopicConfig, producer_id_expiration_ms: i64, jitter: f64) -> Self {
         let compact = config.cleanup_policy.compact;
+        // The last quarter of the lag is left for the cleaner's backoff and the cleaning itself.
+        let max_compaction_lag_ms = match config.max_compaction_lag_ms {
+            i64::MAX => i64::MAX,
+            lag_ms => lag_ms - lag_ms / 4,
+        };
         // Only closed segments are compacted.
         let open_max_ms = if compact { config.max_compaction_lag_ms } else { i64::MAX };
         let segment_ms = config.segment_ms.min(open_max_ms);
@@ -81,7 +86,7 @@ impl Settings {
                 bytes: config.tiering.local_retention_bytes,
             }),
             min_compaction_lag_ms: config.min_compaction_lag_ms,
-            max_compaction_lag_ms: config.max_compaction_lag_ms,
+            max_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,
             producer_id_expiration_ms,
             epoch_floor: None,

@@ -6,7 +6,7 @@ pub(crate) struct ClosedSegment {
     pub(crate) end: i64,
     /// Bytes.
     pub(crate) size: u64,
-    /// Timestamp of the first batch, in milliseconds; `None` if absent or no maximum lag is set.
+    /// Time of the first record, in milliseconds; `None` if no maximum lag is set.
     pub(crate) first_ms: Option<i64>,
     /// Largest timestamp, in milliseconds; `None` if no minimum lag is set.
     pub(crate) newest_ms: Option<i64>,

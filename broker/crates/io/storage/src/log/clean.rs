@@ -81,6 +81,19 @@ impl Log {
         self.cleanable_in(&view, cleaned, now_ms)
     }
 
+    /// Whether the active segment must be closed, so that it is cleaned within the maximum lag.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn is_active_overdue(&self, now_ms: i64) -> Result<bool, LogError> {
+        let max_lag_ms = self.config().max_compaction_lag_ms;
+        let active = Arc::clone(self.view.lock().unpoisoned().active());
+        Ok(max_lag_ms < i64::MAX
+            && active.size() > 0
+            && now_ms.saturating_sub(active.opened_ms()?) > max_lag_ms)
+    }
+
     fn cleanable_in(
         &self,
         view: &View,
@@ -105,7 +118,7 @@ impl Log {
             let end = view.end_of(index);
             let (mut first_ms, mut newest_ms) = (None, None);
             if end > from && bounds.max_lag_ms < i64::MAX {
-                first_ms = segment.first_timestamp()?;
+                first_ms = Some(segment.oldest_ms()?);
             }
             if end > from && bounds.min_lag_ms > 0 {
                 newest_ms = Some(segment.newest_ms()?);

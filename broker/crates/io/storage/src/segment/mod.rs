@@ -70,7 +70,9 @@ struct SegmentState {
     largest: MaxTimestamp,
     /// Largest timestamp of the first batch, the base for `segment.ms`.
     first_timestamp: Option<i64>,
+    /// For a segment that was found on disk, the time of its last write until then.
     created_ms: i64,
+    was_found: bool,
     recent: RecentBatches,
     /// Unsynced writes to the log file.
     unsynced: Unsynced,
@@ -99,6 +101,7 @@ impl Segment {
             largest: MaxTimestamp::Unread,
             first_timestamp: None,
             created_ms,
+            was_found: true,
             recent: RecentBatches::default(),
             unsynced: Unsynced::default(),
         };
@@ -131,6 +134,7 @@ impl Segment {
         }
         {
             let mut state = segment.state.lock().unpoisoned();
+            state.was_found = false;
             state.largest = MaxTimestamp::Known(None);
             state.offsets.entries.assume_empty();
             state.times.entries.assume_empty();

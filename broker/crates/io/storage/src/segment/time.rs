@@ -137,6 +137,18 @@ impl Segment {
         Ok(now_ms.saturating_sub(if newest_ms > now_ms { self.modified_ms()? } else { newest_ms }))
     }
 
+    /// The start of `max.compaction.lag.ms`, whatever the producers' clocks say.
+    pub(crate) fn oldest_ms(&self) -> Result<i64, DiskError> {
+        Ok(self.created_ms().min(self.first_timestamp()?.unwrap_or(i64::MAX)))
+    }
+
+    /// When the active segment was opened. Timestamps count only after a restart: otherwise, a
+    /// producer of old ones would have the whole log rewritten for each record.
+    pub(crate) fn opened_ms(&self) -> Result<i64, DiskError> {
+        let was_found = self.state.lock().unpoisoned().was_found;
+        if was_found { self.oldest_ms() } else { Ok(self.created_ms()) }
+    }
+
     fn modified_ms(&self) -> Result<i64, DiskError> {
         let name = file_name(self.base, Suffix::Log);
         let found = self.partition_dir.disk().metadata(&self.partition_dir.path(&name))?;

@@ -60,18 +60,21 @@ impl Partitions {
         Some(chosen)
     }
 
-    /// Closes the active segment if that was requested, and returns the dirty ratio above which the
-    /// log is due.
+    /// Closes the active segment if it is overdue or that was requested, and returns the dirty
+    /// ratio above which the log is due.
     fn prepare_cleaning(&self, replica: &Replica, cleaned: i64, now_ms: i64) -> f64 {
         let mut logs = self.cleaner.logs();
         let (rolls, is_early) =
             (logs.to_roll.remove(&replica.key), logs.early.contains(&replica.key));
         drop(logs);
         let dirty = || replica.log.segments().iter().filter(|it| it.end_offset > cleaned).count();
-        if rolls
-            && dirty() < EARLY_SEGMENTS_MAX
-            && let Err(error) = replica.roll(now_ms)
-        {
+        let roll = || {
+            if (rolls && dirty() < EARLY_SEGMENTS_MAX) || replica.log.is_active_overdue(now_ms)? {
+                replica.roll(now_ms)?;
+            }
+            Ok(())
+        };
+        if let Err(error) = roll() {
             self.record_failed(replica, &error);
         }
         if is_early { 0.0 } else { replica.settings().min_cleanable_ratio }

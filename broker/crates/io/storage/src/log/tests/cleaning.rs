@@ -621,3 +621,25 @@ fn max_timestamp_ignores_compacted_records() {
     let newest = log.max_timestamp().unwrap().unwrap();
     assert_eq!((newest.timestamp, newest.offset), (3_000, 1));
 }
+
+#[test]
+fn active_segment_is_overdue_by_the_brokers_clock() {
+    const LAG_MS: i64 = 50_000;
+    let lagging = || {
+        let mut options = open_options();
+        options.config.max_compaction_lag_ms = LAG_MS;
+        options
+    };
+    // The log is created at 1,000 ms.
+    for timestamp in [-1, 0, 1_000, 1 << 50] {
+        let log = open_sim(&SimDisk::new(1), lagging());
+        assert!(!log.is_active_overdue(1 << 51).unwrap(), "the segment is empty");
+        append(&log, batch(1, timestamp));
+        assert!(!log.is_active_overdue(1_000 + LAG_MS).unwrap(), "{timestamp}");
+        let now_ms = 1_001 + LAG_MS;
+        assert!(log.is_active_overdue(now_ms).unwrap(), "{timestamp}");
+        assert!(log.roll(now_ms).unwrap());
+        log.set_high_watermark(1);
+        assert!(log.cleanable(None, now_ms).unwrap().is_overdue, "{timestamp}");
+    }
+}

@@ -74,6 +74,19 @@ async fn consumers_get_newest_value_of_each_key_from_any_offset() {
 }
 
 #[tokio::test]
+async fn deleted_value_leaves_a_quiet_topic() {
+    let configs = [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "200")];
+    let server = server::start(1, &configs).await;
+    let mut client = server.connect().await;
+    for value in [Some(&b"secret"[..]), None] {
+        let record = requests::record(BatchOptions::default(), server.now_ms(), Some(b"a"), value);
+        assert_eq!(client.produce(0, record.to_bytes()).await.error_code, ErrorCode::NONE);
+    }
+    replica::start_cleaner(&server.node);
+    until("compaction", async || consume(&mut client, 0, 0).await == [(1, String::new())]).await;
+}
+
+#[tokio::test]
 async fn corrupt_log_does_not_block_compaction_of_others() {
     let server = server::start(2, &COMPACTED).await;
     let mut client = server.connect().await;
