@@ -399,7 +399,7 @@ impl State {
             let is_group = resource.resource_name != CLUSTER_WIDE;
             let source = if is_group { SET_ON_GROUP } else { SET_FOR_ALL };
             let is_misdirected = resource.resource_type == REVOCATIONS_RESOURCE
-                && resource.resource_name != broker.to_string();
+                && resource.resource_name.parse().is_ok_and(|id: i32| id != broker);
             let error_code = self.config_error(resource.resource_type);
             response.results.push(describe_configs::DescribeConfigsResult {
                 error_code: if is_misdirected { ErrorCode::INVALID_CONFIG } else { error_code },

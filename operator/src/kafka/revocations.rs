@@ -20,32 +20,15 @@ const ANOTHER_BROKER: ErrorCode = ErrorCode::INVALID_CONFIG;
 pub(crate) type Revocations = BTreeMap<String, Revocation>;
 
 impl Admin {
-    /// Returns what the connected broker has applied, or `None` if it cannot revoke. The request
-    /// has to name that broker, which no API reveals. `broker` is tried first, and updated.
+    /// Returns what the connected broker has applied. `None` if it cannot revoke, or is not
+    /// `broker`.
     pub(crate) async fn revocations(
         &self,
-        broker: &mut i32,
+        broker: Option<i32>,
         users: &[String],
     ) -> Result<Option<Revocations>, Error> {
-        if let Some(found) = self.revocations_of(*broker, users).await? {
-            return Ok(Some(found));
-        }
-        for id in self.registered().await?.into_keys() {
-            if let Some(found) = self.revocations_of(id, users).await? {
-                *broker = id;
-                return Ok(Some(found));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Returns what `broker` has applied. `None` if it cannot revoke, or is not the connected one.
-    pub(crate) async fn revocations_of(
-        &self,
-        broker: i32,
-        users: &[String],
-    ) -> Result<Option<Revocations>, Error> {
-        let (name, mut all) = (broker.to_string(), Revocations::new());
+        let name = broker.map(|id| id.to_string()).unwrap_or_default();
+        let mut all = Revocations::new();
         for users in users.chunks(USERS_MAX) {
             let entries =
                 Box::pin(self.client.describe_entries(REVOCATIONS_RESOURCE, &name, users));

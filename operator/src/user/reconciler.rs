@@ -50,8 +50,6 @@ pub(crate) struct UserReconciler {
     ledger: Ledger,
     /// By user name.
     revocations: Ledger<Record>,
-    /// The ID of the broker that last described revocations.
-    last_broker: i32,
     /// Whether this reconciliation leaves an `authentication.revoke` to the next.
     defers_revocation: bool,
     /// The resources of this reconciliation that wait for their revocation.
@@ -83,7 +81,6 @@ impl Reconciler for UserReconciler {
             written,
             ledger,
             revocations,
-            last_broker: 0,
             defers_revocation: false,
             revoking: Vec::new(),
             broker_tenants,

@@ -81,8 +81,11 @@ impl UserReconciler {
         let (Ok(ip), Ok(port)) = (ip.parse(), u16::try_from(REPLICATION_PORT)) else {
             return Some(Revocations::new());
         };
-        let applied =
-            self.admin.for_broker(SocketAddr::new(ip, port)).revocations_of(node.id, names).await;
+        let applied = self
+            .admin
+            .for_broker(SocketAddr::new(ip, port))
+            .revocations(Some(node.id), names)
+            .await;
         Some(applied.ok().flatten().unwrap_or_default())
     }
 }

@@ -155,7 +155,7 @@ impl UserReconciler {
         });
         names.extend(certified.map(|user| user.name.clone()));
         let names = Vec::from_iter(names);
-        let found = self.admin.revocations(&mut self.last_broker, &names).await?;
+        let found = self.admin.revocations(None, &names).await?;
         let stored = |name: &str| found.as_ref().and_then(|it| it.get(name)).copied();
         for (user, cause) in due {
             let (resource, uid) = (&*user.resource, user.resource.uid().unwrap_or_default());

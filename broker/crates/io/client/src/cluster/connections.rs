@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::admin::{alter_request, describe_request};
 use super::error::{ClientError, Rejection, Result};
-use super::link_wire::{join, split};
+use super::link_wire::{parse_entries, split};
 use super::tenants::no_result;
 use super::{Client, config_operation};
 use crate::versions::stable_versions;
@@ -86,10 +86,7 @@ impl Client {
         delay: Duration,
     ) -> Result<PerBroker<T>> {
         let results = self.ask_brokers(CONNECTIONS_RESOURCE, Some(&split(query)), delay).await?;
-        let parse = |parts: Vec<DescribeConfigsResourceResult>| {
-            join(parts.iter().filter_map(|it| it.value.as_ref()))
-                .map_err(|error| ClientError::InvalidResponse(format!("connections: {error}")))
-        };
+        let parse = |parts: Vec<_>| parse_entries(&parts);
         Ok(results.into_iter().map(|(id, parts)| (id, parts.and_then(parse))).collect())
     }
 

@@ -23,11 +23,11 @@ use crate::logins::{Login, Proof, Viewer};
 
 type Entries = Result<Vec<DescribeConfigsResourceResult>, ResourceError>;
 
-/// Describes the connections or the revocations.
+/// Describes the connections or the revocations. The resource's name is this broker's ID, or empty.
 pub(super) async fn describe(ctx: &RequestContext, resource: &DescribeConfigsResource) -> Entries {
     // One broker must not confirm a revocation for another whose address leads to it.
     let id = ctx.node().cluster.identity.node_id;
-    if resource.resource_name.parse() != Ok(id) {
+    if !resource.resource_name.is_empty() && resource.resource_name.parse() != Ok(id) {
         return Err(invalid(format!(
             "the request reached broker {id}: check advertised.listeners"
         )));

@@ -52,7 +52,12 @@ pub(super) async fn revoke(broker: &Broker, user: &str, number: i64, certificate
     broker.commit(stored.record(user, revocation, broker.node.clock.wall_ms()).as_slice()).await;
 }
 
-async fn describe(client: &LocalClient, kind: i8, id: i32, key: String) -> DescribeConfigsResult {
+async fn describe(
+    client: &LocalClient,
+    kind: i8,
+    id: impl ToString,
+    key: String,
+) -> DescribeConfigsResult {
     let resources = vec![DescribeConfigsResource {
         resource_type: kind,
         resource_name: id.to_string(),
@@ -67,7 +72,7 @@ async fn describe(client: &LocalClient, kind: i8, id: i32, key: String) -> Descr
 
 async fn is_confirmed(broker: &Broker, user: &str) -> bool {
     let admin = broker.local("PLAINTEXT", ListenerRole::Broker);
-    !describe(&admin, REVOCATIONS_RESOURCE, NODE, user.to_owned()).await.configs.is_empty()
+    !describe(&admin, REVOCATIONS_RESOURCE, "", user.to_owned()).await.configs.is_empty()
 }
 
 async fn query<T: DeserializeOwned>(client: &LocalClient, query: ConnectionsQuery) -> T {
