@@ -110,12 +110,13 @@ fn warns_about_unsupported_request_by_default() {
     let log = dir.path().join("log");
     let mut dev = Process::dev_logging(&dir.path().join("data"), &[], &log);
     let mut stream = TcpStream::connect(dev.kafka()).expect("connect should succeed");
-    let create_topics_v1 = [0, 0, 0, 10, 0, 19, 0, 1, 0, 0, 0, 7, 0, 0];
-    stream.write_all(&create_topics_v1).expect("request should be sent");
+    let produce_v0 = [0, 0, 0, 13, 0, 0, 0, 0, 0, 0, 0, 7, 0, 3, b'o', b'l', b'd'];
+    stream.write_all(&produce_v0).expect("request should be sent");
     assert!(stream.read_exact(&mut [0]).is_err(), "the connection should be closed");
     assert_eq!(dev.terminate(), Some(0));
     let log = std::fs::read_to_string(log).expect("log should be readable");
-    assert!(log.contains("CreateTopics version 1"), "{log}");
+    let expected = "client 'old' sent Produce version 0, but the lowest supported version is 3";
+    assert!(log.contains(expected), "{log}");
 }
 
 #[test]

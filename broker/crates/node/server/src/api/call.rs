@@ -50,6 +50,14 @@ pub(super) enum BadRequest {
     /// The API is not served here, or not in that version.
     #[error("{} version {version} is not served on this listener", key.name())]
     Unsupported { key: ApiKey, version: i16 },
+    /// The version was removed from the protocol (KIP-896). `client` is the escaped client ID.
+    #[error(
+        "client '{client}' sent {} version {version}, but the lowest supported version is {}: \
+         upgrade the client",
+        key.name(),
+        key.versions().min
+    )]
+    Outdated { key: ApiKey, version: i16, client: String },
     /// A client on the inter-broker listener exceeds a per-address limit.
     #[error(transparent)]
     Rejected(#[from] ConnectionRejection),

@@ -16,6 +16,7 @@ use super::restore_gate;
 use super::route::Route;
 use super::table::{KEYS, ROUTES};
 use crate::access::Principal;
+use crate::audit;
 use crate::node::Node;
 
 /// Parses the header and returns the handler's future, which is inert until polled.
@@ -86,7 +87,7 @@ pub(super) fn open(
 /// Calls the API's handler.
 ///
 /// # Errors
-/// [`BadRequest::Unsupported`].
+/// [`BadRequest::Unsupported`] or [`BadRequest::Outdated`].
 pub(super) fn run(call: Call) -> Result<Pending, BadRequest> {
     let (key, version) = (call.context.key, call.context.version);
     let route = find(key).filter(|route| route.is_served_on(call.context.connection.role));
@@ -97,6 +98,10 @@ pub(super) fn run(call: Call) -> Result<Pending, BadRequest> {
                 api_versions::unsupported(&call.context.node().monitoring, &call.context);
             Ok(call.finish(0, Reply::new(response, Vec::new()))?)
         })),
+        Some(route) if version < route.versions().min => {
+            let client = audit::name(call.context.client_id.as_deref().unwrap_or_default());
+            Err(BadRequest::Outdated { key, version, client })
+        }
         _ => Err(BadRequest::Unsupported { key, version }),
     }
 }

@@ -93,7 +93,9 @@ pub(super) fn address(bytes: &[u8]) -> Option<IpAddr> {
 
 fn to_error_code(error: &BadRequest) -> ErrorCode {
     match error {
-        BadRequest::Decode(_) | BadRequest::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
+        BadRequest::Decode(_) | BadRequest::Unsupported { .. } | BadRequest::Outdated { .. } => {
+            ErrorCode::UNSUPPORTED_VERSION
+        }
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
         BadRequest::Encode(_)
         | BadRequest::Rejected(_)
