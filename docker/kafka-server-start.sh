@@ -5,5 +5,6 @@ usage="Usage: $0 FILE [--override NAME=VALUE]..."
 case ${1-} in
   --help) echo "$usage" ;;
   '' | -*) echo "$usage" >&2; exit 2 ;;
-  *) exec /usr/local/bin/barnabas-broker run --announce-ready --ignore-unknown --config "$@" ;;
+  *) exec /usr/local/bin/barnabas-broker run --announce-ready --ignore-unknown --in-container \
+    --config "$@" ;;
 esac

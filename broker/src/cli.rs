@@ -33,6 +33,9 @@ pub(crate) enum Command {
     Dev(DevArguments),
     /// Run a node configured by KAFKA_* environment variables, like the apache/kafka image.
     Container(ContainerArguments),
+    /// Write the container's settings to server.properties, and format its log directories.
+    #[command(hide = true)]
+    ContainerSetup(SetupArguments),
     /// Check whether Barnabas can replace the Apache Kafka node that runs on this machine.
     ///
     /// Reads the properties, the key stores and the node's replica of the metadata log, and changes
@@ -84,6 +87,9 @@ pub(crate) struct ConfigSource {
     /// Log unknown properties instead of rejecting them.
     #[arg(long)]
     pub(crate) ignore_unknown: bool,
+    /// Default log.dirs as `container` does. For the drop-in image's scripts.
+    #[arg(long, hide = true)]
+    pub(crate) in_container: bool,
 }
 
 #[derive(Debug, Args)]
@@ -225,6 +231,20 @@ pub(crate) struct BootstrapArguments {
 pub(crate) struct ContainerArguments {
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
+}
+
+/// The options of `KafkaDockerWrapper setup`.
+#[derive(Debug, Args)]
+pub(crate) struct SetupArguments {
+    /// Only the image's own directory is supported.
+    #[arg(short = 'D', long = "default-configs-dir", value_parser = ["/etc/kafka/docker"])]
+    _defaults: Option<String>,
+    /// Only the image's own directory is supported.
+    #[arg(short = 'M', long = "mounted-configs-dir", value_parser = ["/mnt/shared/config"])]
+    _mounted: Option<String>,
+    /// Where to write server.properties.
+    #[arg(short = 'F', long, value_name = "DIR")]
+    pub(crate) final_configs_dir: PathBuf,
 }
 
 fn secret(text: &str) -> Result<Secret, Infallible> {

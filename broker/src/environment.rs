@@ -5,6 +5,7 @@ mod bitnami;
 mod existing_data;
 mod format_arguments;
 pub(crate) mod links;
+pub(crate) mod volume;
 mod zookeeper;
 
 #[cfg(test)]
@@ -32,8 +33,6 @@ const SECRETS: &str = "etc/kafka/secrets";
 const PREFIX: &str = "KAFKA_";
 /// The default cluster ID. Fixed, so that multiple containers can form a cluster.
 const CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
-/// The log directory of a container without settings.
-const DEFAULT_LOG_DIR: &str = "/tmp/kraft-combined-logs";
 
 /// Variables that are for the JVM, its logs or the image.
 const NON_CONFIG_VARIABLES: [&str; 11] = [
@@ -63,14 +62,13 @@ const FILES: [(&str, &str, ToValue); 5] = [
 ];
 
 /// Defaults for an unconfigured container: a single node for clients on the same host.
-const DEFAULTS: [(&str, &str); 7] = [
+const DEFAULTS: [(&str, &str); 6] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
     ("controller.quorum.voters", "1@localhost:9093"),
     ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
     ("advertised.listeners", "PLAINTEXT://127.0.0.1:9092"),
     ("controller.listener.names", "CONTROLLER"),
-    ("log.dirs", DEFAULT_LOG_DIR),
 ];
 
 /// Internal topic configs that default to 1 in an unconfigured container.
@@ -162,10 +160,11 @@ impl Container {
             None => settings.apply_java_options(&java_options).map(|()| Vec::new())?,
         };
         let apache = settings_with(&[root.join(MOUNTED)], variables, root)?;
+        volume::apply(&mut settings, !apache.values().is_empty(), root)?;
         existing_data::keep_formatted_dirs(&mut settings, &apache, root)?;
         let config = BrokerConfig::new(settings)?;
         let is_dynamic = config.quorum.voters.is_empty();
-        let is_new = !existing_data::is_formatted(root, &config.metadata_log_dir);
+        let is_new = !volume::is_formatted(root, &config.metadata_log_dir);
         let options = non_empty(variables, "STORAGE_FORMAT_ARGS").filter(|_| is_new);
         let options = FormatOptions::from_variable(options.unwrap_or_default())?;
         let mut voters =
@@ -195,6 +194,15 @@ pub(crate) fn variables() -> Variables {
 pub(crate) fn java_options(variables: &Variables) -> String {
     let options = ["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"].map(|name| non_empty(variables, name));
     options.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// Formats settings as a properties file.
+pub(crate) fn properties(settings: &Settings) -> String {
+    let line = |(name, value): (&String, &String)| {
+        let value = value.replace('\\', r"\\").replace('\n', r"\n").replace('\r', r"\r");
+        format!("{name}={value}\n")
+    };
+    settings.values().iter().map(line).collect()
 }
 
 /// The settings of the mounted file and of the plain `KAFKA_` variables.

@@ -67,6 +67,14 @@ pub enum StartError {
     )]
     NotFormatted(PathBuf),
     #[error(
+        "log.dirs is not set, and the system may clear its default: set log.dirs to a persistent \
+         directory, or to {} for disposable data",
+        .0.display()
+    )]
+    TemporaryLogDir(PathBuf),
+    #[error("failed to write {}: {source}", path.display())]
+    WriteConfig { path: PathBuf, source: io::Error },
+    #[error(
         "{} is not formatted, and {} on the same volume has the data of node {node}: attach this \
          node's own volume",
         dir.display(),

@@ -37,6 +37,7 @@ pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
     let voters = InitialVoters::new(&arguments.voters, &config)?;
     let bootstrap = Bootstrap::new(&arguments.bootstrap, config.quorum.voters.is_empty())?;
     let disk = RealDisk;
+    check_named(&disk, &config)?;
     let has_metadata = MetaProperties::load(&disk, &config.metadata_log_dir)?.is_some();
     if !has_metadata {
         check_voters(&voters)?;
@@ -98,6 +99,9 @@ pub(crate) fn settings(
     for text in &source.overrides {
         settings.apply_override(text)?;
     }
+    if source.in_container {
+        environment::volume::apply(&mut settings, true, Path::new("/"))?;
+    }
     let variables = environment::variables();
     settings.apply_java_options(&environment::java_options(&variables))?;
     environment::links::apply(&mut settings, &variables)?;
@@ -132,6 +136,7 @@ pub(crate) fn prepare_with(
     if let Some(id) = cluster_id {
         check_cluster_id(id)?;
     }
+    check_named(disk, config)?;
     check_metadata_dir(disk, config)?;
     let mut formatted = Vec::new();
     let mut missing = Vec::new();
@@ -182,6 +187,19 @@ pub(crate) fn check_formatted(disk: &dyn Disk, config: &BrokerConfig) -> Result<
         }
     }
     Ok(MetaProperties::check(&formatted, None, config.node_id)?)
+}
+
+/// Fails if the default of `log.dir` would be formatted. Systems clear `/tmp`.
+fn check_named(disk: &dyn Disk, config: &BrokerConfig) -> Result<(), StartError> {
+    let settings = config.settings();
+    let metadata_dir = settings.text("metadata.log.dir")?.map(Path::new);
+    let is_named = |dir: &Path| settings.names_log_dirs() || metadata_dir == Some(dir);
+    match config.log_dirs.first() {
+        Some(dir) if !is_named(dir) && matches!(MetaProperties::load(disk, dir), Ok(None)) => {
+            Err(StartError::TemporaryLogDir(dir.clone()))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// A controller formatted without voters would wait forever for a quorum.
@@ -343,6 +361,24 @@ fn check_cluster_id(id: &str) -> Result<(), StartError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn formats_the_default_dir_only_if_it_is_named() {
+        let disk = barnabas_storage::SimDisk::new(0);
+        let start = |extra: &str| {
+            let text = format!(
+                "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+                 listeners=PLAINTEXT://localhost:9092\ncontroller.quorum.voters=2@host:1\n{extra}"
+            );
+            let config = BrokerConfig::new(Settings::parse(&text, Path::new("file")).unwrap());
+            prepare(&disk, &config.unwrap(), Some("cluster"), &InitialVoters::Known).map(drop)
+        };
+        for extra in ["", "log.dirs=", "metadata.log.dir=/metadata"] {
+            assert!(matches!(start(extra), Err(StartError::TemporaryLogDir(_))), "{extra}");
+        }
+        start("log.dirs=/tmp/kafka-logs").unwrap();
+        start("").unwrap();
+    }
 
     #[test]
     fn sole_controller_does_not_start_empty_beside_partitions() {

@@ -80,6 +80,7 @@ fn execute(cli: Cli) -> Result<ExitCode, StartError> {
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),
         Command::Container(arguments) => run::container(&arguments, &cli.log),
+        Command::ContainerSetup(arguments) => run::set_up_container(&arguments, &cli.log),
     };
     result.map(|()| ExitCode::SUCCESS)
 }

@@ -18,6 +18,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use crate::bootstrap::{self, Bootstrap};
 use crate::cli::{
     BootstrapArguments, ContainerArguments, DevArguments, LogArguments, RunArguments,
+    SetupArguments, VoterArguments,
 };
 use crate::environment::Container;
 use crate::error::StartError;
@@ -115,18 +116,38 @@ pub(crate) fn dev(
     })
 }
 
-/// `barnabas-broker container`. Existing data keeps its cluster ID, as in `apache/kafka`.
+/// `barnabas-broker container`.
 pub(crate) fn container(
     arguments: &ContainerArguments,
     log_arguments: &LogArguments,
 ) -> Result<(), StartError> {
     let machine = machine(log_arguments)?;
-    let Container { config, cluster_id, voters, bootstrap } =
-        Container::new(&environment::variables(), &arguments.voters, Path::new("/"))?;
-    let cluster_id = format::stored_cluster_id(&RealDisk, &config)?.unwrap_or(cluster_id);
+    let Container { config, cluster_id, voters, bootstrap } = this_container(&arguments.voters)?;
     execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |_| {
         announce_ready(log_arguments, &config);
     })
+}
+
+/// `barnabas-broker container-setup`. Scripts that format with their own options rely on the file
+/// being written first.
+pub(crate) fn set_up_container(
+    arguments: &SetupArguments,
+    log_arguments: &LogArguments,
+) -> Result<(), StartError> {
+    log::start(log_arguments)?;
+    let Container { config, cluster_id, voters, bootstrap } =
+        this_container(&VoterArguments::default())?;
+    let path = arguments.final_configs_dir.join("server.properties");
+    let written = std::fs::write(&path, environment::properties(config.settings()));
+    written.map_err(|source| StartError::WriteConfig { path, source })?;
+    format::prepare_with(&RealDisk, &config, Some(&cluster_id), &voters, &bootstrap).map(drop)
+}
+
+/// Existing data keeps its cluster ID, as in `apache/kafka`.
+fn this_container(voters: &VoterArguments) -> Result<Container, StartError> {
+    let container = Container::new(&environment::variables(), voters, Path::new("/"))?;
+    let stored_id = format::stored_cluster_id(&RealDisk, &container.config)?;
+    Ok(Container { cluster_id: stored_id.unwrap_or(container.cluster_id), ..container })
 }
 
 /// Starts logging, and returns the real machine.

@@ -48,6 +48,25 @@ podman run -d --name custom -v "$work/plain.properties:/plain.properties:ro" "$I
   exec kafka-server-start.sh /plain.properties --override num.partitions=2'
 eventually is_ready custom
 
+# shellcheck disable=SC2016
+podman run -d --name steps "$IMAGE" bash -c '
+  . /etc/kafka/docker/bash-config
+  . /etc/kafka/docker/configureDefaults
+  . /etc/kafka/docker/configure
+  kafka-run-class.sh kafka.docker.KafkaDockerWrapper setup --final-configs-dir /opt/kafka/config \
+    --default-configs-dir /etc/kafka/docker --mounted-configs-dir /mnt/shared/config
+  rm -r /var/lib/kafka/data/*
+  kafka-storage.sh format -t "$CLUSTER_ID" -c /opt/kafka/config/server.properties \
+    --add-scram "SCRAM-SHA-256=[name=admin,password=secret]"
+  . /etc/kafka/docker/launch'
+eventually is_ready steps
+prints "*'admin'*" podman exec steps kafka-configs.sh -b localhost:9092 --describe --user admin
+
+podman run -d --name sample "$IMAGE" sh -ec '
+  kafka-storage.sh format --standalone -t sample -c /opt/kafka/config/server.properties
+  exec kafka-server-start.sh /opt/kafka/config/server.properties'
+eventually is_ready sample
+
 # Testcontainers for Rust sets only broker.id, and the .NET module ends a list with a comma.
 podman run -d --name modules -e KAFKA_BROKER_ID=1 -e KAFKA_PROCESS_ROLES=broker,controller \
   -e KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9094 \
@@ -55,6 +74,7 @@ podman run -d --name modules -e KAFKA_BROKER_ID=1 -e KAFKA_PROCESS_ROLES=broker,
   -e KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER -e KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094 \
   "$IMAGE"
 eventually is_ready modules
+podman exec modules test -e /var/lib/kafka/data/meta.properties
 
 prints '' podman logs minority
 rejects '' podman exec minority nc -z localhost 9092

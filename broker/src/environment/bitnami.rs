@@ -102,8 +102,8 @@ impl<'a> Bitnami<'a> {
         self.apply_configs(settings)?;
         if self.is_primary {
             self.apply_defaults(settings, has_others)?;
-        } else if !["log.dir", "log.dirs"].iter().any(|it| settings.values().contains_key(*it)) {
-            tracing::warn!("data is in the default log.dir, not in /bitnami: set KAFKA_LOG_DIRS");
+        } else if !settings.names_log_dirs() {
+            tracing::warn!("data is in the default directory, not in /bitnami: set KAFKA_LOG_DIRS");
         }
         let jaas_file = mounted(self.root, "kafka_jaas.conf");
         let default = jaas_file.map(|path| format!("-D{JAAS_PROPERTY}={}", path.display()));

@@ -3,12 +3,12 @@
 //!
 //! Releases up to 0.2.0 ignored Bitnami settings and stored data in the Apache image's location.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use barnabas_metadata_log::METADATA_DIR;
 use barnabas_server::config::{Origin, Settings, SettingsError};
 
-use super::DEFAULT_LOG_DIR;
+use super::volume::{UNCONFIGURED_DIR, is_formatted, under_root};
 
 const LOG_DIRS: &str = "log.dirs";
 const METADATA_LOG_DIR: &str = "metadata.log.dir";
@@ -21,7 +21,7 @@ pub(super) fn keep_formatted_dirs(
     root: &Path,
 ) -> Result<(), SettingsError> {
     let previous = if apache.values().is_empty() {
-        vec![DEFAULT_LOG_DIR.to_owned()]
+        vec![UNCONFIGURED_DIR.to_owned()]
     } else if apache.values().contains_key("process.roles") {
         log_dirs(apache)?
     } else {
@@ -39,18 +39,6 @@ pub(super) fn keep_formatted_dirs(
     match previous.first().filter(has_log) {
         Some(dir) if is_moved => replace(settings, METADATA_LOG_DIR, dir),
         _ => Ok(()),
-    }
-}
-
-/// Whether a log directory of the container at `root` has a `meta.properties`.
-pub(super) fn is_formatted(root: &Path, dir: &Path) -> bool {
-    under_root(root, dir).join("meta.properties").exists()
-}
-
-fn under_root(root: &Path, dir: &Path) -> PathBuf {
-    match dir.strip_prefix("/") {
-        Ok(relative) if !dir.starts_with(root) => root.join(relative),
-        _ => dir.to_owned(),
     }
 }
 

@@ -282,7 +282,7 @@ fn bitnami_settings_keep_existing_log_dirs() {
     let both = |dir: &str| (dir.to_owned(), dir.to_owned());
     let default = [("tmp/kraft-combined-logs/meta.properties", ""), ("bitnami/kafka/file", "")];
     for variables in [words("KAFKA_CFG_NUM_PARTITIONS=3"), bitnami_node("KAFKA_CFG_LOG_DIRS=/b")] {
-        assert_eq!(dirs(&default, &variables), both(DEFAULT_LOG_DIR));
+        assert_eq!(dirs(&default, &variables), both(volume::UNCONFIGURED_DIR));
     }
     let plain = format!("{APACHE} KAFKA_LOG_DIR=/a");
     let mixed = words(&format!("{plain} KAFKA_CFG_LOG_DIRS=/b KAFKA_CFG_METADATA_LOG_DIR=/m"));
@@ -313,8 +313,40 @@ fn ignores_leftover_variables() {
         assert!(!values.contains_key("ssl.truststore.password"), "{extra}");
     }
     let service = config(&words("KAFKA_TLS_PORT=tcp://10.0.0.1:9093")).unwrap();
-    assert_eq!(service.log_dirs, [PathBuf::from(DEFAULT_LOG_DIR)]);
+    assert_eq!(service.log_dirs, [PathBuf::from("/var/lib/kafka/data")]);
     let options = words(&format!("{APACHE} KAFKA_LOG_DIRS=/a STORAGE_FORMAT_ARGS=--unknown"));
     assert!(start(&options).is_err());
     assert!(start_in(&mount(&[("a/meta.properties", "")]), &options).is_ok());
+}
+
+#[test]
+fn default_log_dir_is_the_volume_unless_another_is_in_use() {
+    let dir = |root: &TempDir, variables: &str| {
+        start_in(root, &words(variables)).unwrap().config.log_dirs[0].display().to_string()
+    };
+    let volume = "/var/lib/kafka/data";
+    let formatted = |dir: &str| format!("{}/meta.properties", &dir[1..]);
+    for (variables, old) in [(APACHE, "/tmp/kafka-logs"), ("", "/tmp/kraft-combined-logs")] {
+        let root = mount(&[("tmp/other", "")]);
+        assert_eq!(dir(&root, variables), volume);
+        // Stands in for a mount.
+        std::os::unix::fs::symlink("/", root.path().join(&old[1..])).unwrap();
+        assert_eq!(dir(&root, variables), old);
+        fs::create_dir_all(root.path().join(&volume[1..])).unwrap();
+        fs::write(root.path().join(formatted(volume)), "").unwrap();
+        assert_eq!(dir(&root, variables), volume);
+
+        let all = ["/tmp/kafka-logs", "/tmp/kraft-combined-logs", volume].map(formatted);
+        assert_eq!(dir(&mount(&all.each_ref().map(|it| (it.as_str(), ""))), variables), old);
+    }
+    assert_eq!(dir(&mount(&[]), &format!("{APACHE} KAFKA_LOG_DIRS=")), volume);
+    assert_eq!(dir(&mount(&[]), &format!("{APACHE} KAFKA_LOG_DIR=/a")), "/a");
+}
+
+#[test]
+fn written_properties_have_the_same_values() {
+    let mut settings = Settings::default();
+    settings.set("ssl.keystore.key", "a\\n\r\nlog.dirs=/b\\", Origin::Preset).unwrap();
+    let read = Settings::parse(&properties(&settings), Path::new("file")).unwrap();
+    assert_eq!(read.values(), settings.values());
 }

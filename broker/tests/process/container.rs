@@ -25,6 +25,14 @@ const TUTORIALS: [&str; 4] = [
      KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
 ];
 
+const NODE: [(&str, &str); 5] = [
+    ("KAFKA_NODE_ID", "7"),
+    ("KAFKA_PROCESS_ROLES", "broker,controller"),
+    ("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"),
+    ("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
+    ("KAFKA_CONTROLLER_QUORUM_VOTERS", "7@127.0.0.1:0"),
+];
+
 fn container(variables: &[(&str, &str)]) -> Command {
     let mut command = broker(&["container", "--log-format", "text"]);
     command.envs(variables.iter().copied());
@@ -45,16 +53,9 @@ fn accepts_padded_base64_cluster_id() {
 fn assert_runs_with_cluster_id(cluster: &str, stored: &str) {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    assert_serves(&[
-        ("CLUSTER_ID", cluster),
-        ("KAFKA_NODE_ID", "7"),
-        ("KAFKA_PROCESS_ROLES", "broker,controller"),
-        ("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"),
-        ("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
-        ("KAFKA_CONTROLLER_QUORUM_VOTERS", "7@127.0.0.1:0"),
-        ("KAFKA_LOG_DIRS", &data.display().to_string()),
-        ("KAFKA_HEAP_OPTS", "-Xmx1g"),
-    ]);
+    let dirs = data.display().to_string();
+    let own = [("CLUSTER_ID", cluster), ("KAFKA_LOG_DIRS", &dirs), ("KAFKA_HEAP_OPTS", "-Xmx1g")];
+    assert_serves(&[&NODE[..], &own].concat());
     let meta =
         std::fs::read_to_string(data.join("meta.properties")).expect("file should be written");
     assert!(meta.contains(&format!("cluster.id={stored}\n")), "{meta}");
@@ -84,6 +85,21 @@ fn printed_variables_replace_zookeeper() {
         variables.extend(printed.map(|(name, value)| (name, value.trim_matches('"'))));
         assert_serves(&variables);
     }
+}
+
+#[test]
+fn setup_prepares_a_start_from_the_written_file() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let mut setup = broker(&["container-setup", "--default-configs-dir", "/etc/kafka/docker"]);
+    setup.arg("--final-configs-dir").arg(dir.path()).envs(NODE);
+    setup.env("KAFKA_LOG_DIRS", dir.path().join("data"));
+    for _ in 0..2 {
+        let output = setup.output().expect("broker should start");
+        assert!(output.status.success(), "{output:?}");
+    }
+    let mut run = broker(&["run", "--in-container", "--config"]);
+    run.arg(dir.path().join("server.properties"));
+    assert_eq!(Process::serving(&mut run).terminate(), Some(0));
 }
 
 #[test]

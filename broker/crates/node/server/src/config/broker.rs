@@ -262,6 +262,13 @@ fn node_id(settings: &Settings) -> Result<i32, SettingsError> {
 }
 
 fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, SettingsError> {
+    // A controller stores only metadata.
+    if !settings.names_log_dirs()
+        && settings.list("process.roles")? == ["controller"]
+        && let Some(dir) = settings.text("metadata.log.dir")?
+    {
+        return Ok(vec![dir.into()]);
+    }
     let mut dirs = settings.list("log.dirs")?;
     if dirs.is_empty() {
         dirs = settings.list("log.dir")?;

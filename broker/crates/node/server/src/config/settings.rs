@@ -300,17 +300,25 @@ impl Settings {
         Ok(self.value(name)? == Some(Value::Boolean(true)))
     }
 
-    /// A list; a string is split at commas, and null is empty.
+    /// A list; null is empty. A string is split at commas and, as in Java, may end with some.
     ///
     /// # Errors
     /// As [`Settings::text`].
     pub fn list(&self, name: &'static str) -> Result<Vec<String>, SettingsError> {
         match self.value(name)? {
             Some(Value::List(items)) => Ok(items),
-            Some(Value::Text(text)) if !text.is_empty() => {
-                Ok(text.split(',').map(|item| item.trim().to_owned()).collect())
+            Some(Value::Text(text)) => {
+                let text = text.trim_end_matches(|it: char| it == ',' || it.is_whitespace());
+                Ok(text.split_terminator(',').map(|item| item.trim().to_owned()).collect())
             }
             _ => Ok(Vec::new()),
         }
+    }
+
+    /// Whether `log.dirs` or `log.dir` is set. The default is a temporary directory.
+    #[must_use]
+    pub fn names_log_dirs(&self) -> bool {
+        self.values.get("log.dirs").is_some_and(|dirs| !dirs.is_empty())
+            || self.values.contains_key("log.dir")
     }
 }

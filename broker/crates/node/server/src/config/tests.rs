@@ -449,3 +449,19 @@ fn wildcard_voter_advertises_its_configured_address() {
         assert_eq!((endpoint.host.as_str(), endpoint.port), expected, "{extra}");
     }
 }
+
+#[test]
+fn protocol_map_may_end_with_commas() {
+    let map = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT";
+    for end in [",", " , ,"] {
+        config(&format!("{map}{end}")).unwrap();
+    }
+    assert!(config(&map.replace(',', ",,")).is_err());
+}
+
+#[test]
+fn controller_needs_only_a_metadata_dir() {
+    let text = "process.roles=controller\nlisteners=CONTROLLER://localhost:9093\nlog.dirs=\n\
+                metadata.log.dir=/metadata";
+    assert_eq!(config(text).unwrap().log_dirs, [Path::new("/metadata")]);
+}

@@ -130,7 +130,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "log.dir",
         ConfigType::List,
         "/tmp/kafka-logs",
-        "Log directory when `log.dirs` is not set.",
+        "Log directory when `log.dirs` is not set. The default is formatted only if it is named.",
     )
     .high(),
     def(
