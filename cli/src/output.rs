@@ -182,7 +182,7 @@ impl Report {
     }
 
     /// Converts one table to an array, and several tables to an object of arrays.
-    fn value(&self) -> Value {
+    pub(crate) fn value(&self) -> Value {
         match &self.tables[..] {
             [(_, only)] => only.json(),
             several => {
@@ -227,7 +227,7 @@ fn is_numeric(value: &Value) -> bool {
     matches!(value, Value::Number(_) | Value::Null)
 }
 
-fn cell(value: &Value) -> String {
+pub(crate) fn cell(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
         Value::String(text) if text.is_empty() => "-".to_owned(),

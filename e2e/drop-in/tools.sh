@@ -32,7 +32,10 @@ prints orders tool topics --list
 tool topics --alter --topic orders --partitions 3
 tool configs --alter --entity-type topics --entity-name orders --add-config retention.ms=77000
 prints '*PartitionCount: 3*=compact,delete*Partition: 2*' tool topics --describe --topic orders
-prints '*retention.ms*77000*' tool configs --describe --topic orders
+prints '*topic orders are:*  retention.ms=77000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:*' \
+  tool configs --describe --entity-type topics
+tool topics --alter --topic orders --partitions 4 --replica-assignment 1,1,1,1
+rejects INVALID_REPLICA_ASSIGNMENT tool topics --create --topic other --replica-assignment 1,7
 tool topics --delete --topic orders
 rejects UNKNOWN_TOPIC tool topics --describe --topic orders
 tool topics --delete --topic orders --if-exists
@@ -43,6 +46,8 @@ prints $'a\t1' tool console-consumer --topic auto --from-beginning --max-message
   --property print.key=true
 prints $'1\n2' tool console-consumer --topic auto --from-beginning --timeout-ms 5000
 prints '' tool console-consumer --topic auto --timeout-ms 500
+tool console-consumer --topic auto --from-beginning --max-messages 2 &>"$work/total"
+prints '*Processed a total of 2 messages' cat "$work/total"
 consume_with() {
   podman exec -i kafka sh -c 'cat >/opt/kafka/config/client' <<<"$1"
   tool console-consumer --topic auto --max-messages 1 --timeout-ms 30000 \
@@ -55,8 +60,9 @@ rejects 'isolation.level=none is not supported' consume_with isolation.level=non
 tool consumer-groups --reset-offsets --group readers --topic auto:0 --to-earliest --execute
 prints readers tool consumer-groups --list
 prints '*readers*auto*' tool consumer-groups --describe --all-groups
-tool consumer-groups --describe --group readers --members
-tool consumer-groups --delete --group readers
+prints '*#PARTITIONS' tool consumer-groups --describe --group readers --members
+prints '*#MEMBERS*Empty* 0' tool consumer-groups --describe --group readers --state --timeout 9000
+prints "*('readers') was successful." tool consumer-groups --delete --group readers
 prints '' tool consumer-groups --list
 prints auto tool topics --list --exclude-internal
 prints auto:0:2 tool get-offsets --topic auto
@@ -64,6 +70,7 @@ prints '' tool topics --describe --under-replicated-partitions
 prints '* (Barnabas)' tool topics --version
 tool configs --alter --entity-type users --entity-name alice \
   --add-config 'SCRAM-SHA-256=[iterations=8192,password=a],SCRAM-SHA-512=[password=a]'
-prints '*alice*SCRAM-SHA-512*' tool configs --describe --entity-type users
+prints "*'alice' are SCRAM-SHA-256=iterations=8192, *" \
+  tool configs --describe --entity-type users
 rejects SECURITY_DISABLED tool acls --list
 rejects 'kafka-log-dirs is not supported' tool log-dirs --describe

@@ -14,12 +14,12 @@ use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::output::{Report, Table};
 
-/// Lists all users, or `only` one.
-pub(crate) async fn list(cluster: &Cluster, only: Option<&str>) -> Result<Report> {
+/// Lists all users.
+pub(crate) async fn list(cluster: &Cluster) -> Result<Report> {
     let users =
         cluster.scram_credentials(&[]).await.map_err(|it| it.about("failed to list users"))?;
     let mut table = Table::new(&["name", "mechanisms"]);
-    for (user, credentials) in users.iter().filter(|it| only.is_none_or(|name| name == it.0)) {
+    for (user, credentials) in &users {
         let mechanisms = credentials.iter();
         let mechanisms = mechanisms.filter_map(|info| ScramMechanism::from_id(info.mechanism));
         let mechanisms: Vec<&str> = mechanisms.map(ScramMechanism::name).collect();

@@ -5,7 +5,7 @@
 //! access is a blocker: the command then prints and changes nothing.
 
 mod apply;
-mod inventory;
+pub(crate) mod inventory;
 mod plan;
 mod resources;
 mod selection;

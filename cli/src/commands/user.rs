@@ -119,7 +119,7 @@ impl From<Scram> for ScramMechanism {
 pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand) -> Result<Report> {
     let cluster = async || connection.cluster().await;
     match command {
-        UserCommand::List => list(&cluster().await?, None).await,
+        UserCommand::List => list(&cluster().await?).await,
         UserCommand::Owner(it) => Box::pin(owner::run(&cluster().await?, it)).await,
         UserCommand::Revoke(it) => Box::pin(revoke::run(&cluster().await?, it)).await,
         UserCommand::Config { user, client } => {

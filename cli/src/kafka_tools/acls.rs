@@ -1,13 +1,17 @@
 //! `kafka-acls.sh`.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use clap::{ArgGroup, Args};
 
 use super::session::Connection;
-use crate::admin::acls::pattern::{self, ANY, LITERAL, MATCH, PREFIXED, Pattern};
+use crate::admin::acls::pattern::{
+    self, ANY, LITERAL, MATCH, OPERATIONS, PREFIXED, Pattern, RESOURCES, name_of,
+};
 use crate::admin::acls::{self, Acl, Filter};
 use crate::error::Error;
 use crate::output::Report;
-use crate::text::print_note;
+use crate::text::{print_note, printable};
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)))]
@@ -82,10 +86,12 @@ impl Acls {
         }
         let cluster = self.connection.connect().await?;
         if self.add {
-            return self.connection.finish(acls::create(&cluster, &acls, "added", false).await?);
+            let report = acls::create(&cluster, &acls, "added", false).await?;
+            return self.connection.finish(report.with_text(listing("Adding", " \n ", &acls)));
         }
         if self.remove {
-            return self.connection.finish(acls::delete(&cluster, &filters, false, false).await);
+            let report = acls::delete(&cluster, &filters, false, false).await;
+            return self.connection.finish(report.with_text(String::new()));
         }
         if filters.is_empty() {
             filters.push(Filter::default());
@@ -94,8 +100,15 @@ impl Acls {
         for filter in filters {
             found.extend(filter.find(&cluster).await?);
         }
-        found.retain(|acl| self.principal.is_empty() || self.principal.contains(&acl.principal));
-        Ok(acls::list(&found))
+        let of_principal = |name: &String| {
+            let own = found.iter().filter(|acl| acl.principal == *name);
+            format!("ACLs for principal `{}`\n{}", printable(name), listing("Current", "\n", own))
+        };
+        Ok(Report::default().with_text(if self.principal.is_empty() {
+            listing("Current", "\n", &found)
+        } else {
+            self.principal.iter().map(of_principal).collect()
+        }))
     }
 
     /// Returns each resource with the name of its type.
@@ -167,6 +180,32 @@ impl Acls {
             _ => Vec::new(),
         }
     }
+}
+
+/// Prints ACLs below a heading for each resource. `gap` follows the heading.
+fn listing<'a>(verb: &str, gap: &str, acls: impl IntoIterator<Item = &'a Acl>) -> String {
+    let constant = |name: &str| name.to_ascii_uppercase().replace('-', "_");
+    let mut by_resource: BTreeMap<&Pattern, BTreeSet<String>> = BTreeMap::new();
+    for acl in acls {
+        by_resource.entry(&acl.on).or_default().insert(format!(
+            "\t(principal={}, host={}, operation={}, permissionType={})\n",
+            printable(&acl.principal),
+            printable(&acl.host),
+            constant(name_of(&OPERATIONS, acl.operation)),
+            if acl.is_deny { "DENY" } else { "ALLOW" },
+        ));
+    }
+    let section = |(on, lines): (&Pattern, BTreeSet<String>)| {
+        format!(
+            "{verb} ACLs for resource `ResourcePattern(resourceType={}, name={}, \
+             patternType={})`:{gap}{}\n",
+            constant(name_of(&RESOURCES, on.resource_type)),
+            printable(&on.name),
+            if on.pattern_type == PREFIXED { "PREFIXED" } else { "LITERAL" },
+            String::from_iter(lines),
+        )
+    };
+    by_resource.into_iter().map(section).collect()
 }
 
 fn pattern_type(text: &str) -> Result<i8, &'static str> {

@@ -4,10 +4,12 @@ use barnabas_security::sasl::{ITERATIONS_MAX, ITERATIONS_MIN, Mechanism, ScramMe
 
 use super::session::{Connection, delegate};
 use crate::admin::credentials;
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::input::rate;
+use crate::output::Report;
 use crate::output::changes::Changes;
-use crate::output::{Format, Report};
+use crate::text::printable;
 
 /// A user, client ID or IP address. Without a name, the default of its kind.
 pub(super) struct Entity<'a> {
@@ -16,16 +18,34 @@ pub(super) struct Entity<'a> {
 }
 
 impl Entity<'_> {
-    /// With `is_all`, lists the quotas of all entities.
-    pub(super) async fn describe(&self, connection: &Connection, is_all: bool) -> Result<Report> {
-        let cluster = connection.connect().await?;
-        let filter = Vec::from_iter((!is_all).then(|| self.argument()));
-        let mut text =
-            delegate(&cluster, &["quota", "list"], &[], &filter).await?.render(Format::Table);
-        if self.kind == "user" && (is_all || self.name.is_some()) {
-            text += &credentials::list(&cluster, self.name).await?.render(Format::Table);
+    /// With `is_all`, describes all entities of the kind.
+    pub(super) async fn describe(&self, cluster: &Cluster, is_all: bool) -> Result<String> {
+        let (mut text, noun) = (String::new(), self.kind.replace("user", "user-principal"));
+        let title = |name: Option<&str>| match name {
+            Some(name) => format!("{noun} '{}'", printable(name)),
+            None => format!("the default {noun}"),
+        };
+        for (entity, quotas) in cluster.quotas(None).await? {
+            let Some(name) = entity.get(self.kind).map(Option::as_deref) else { continue };
+            if entity.len() == 1 && (is_all || name == self.name) {
+                let quotas = quotas.iter().map(|(key, it)| format!("{key}={}", java_double(*it)));
+                let quotas = printable(&Vec::from_iter(quotas).join(", "));
+                text += &format!("Quota configs for {} are {quotas}\n", title(name));
+            }
         }
-        Ok(Report::default().with_text(text))
+        if self.kind != "user" || !is_all && self.name.is_none() {
+            return Ok(text);
+        }
+        let users = cluster.scram_credentials(&[]).await?;
+        for (user, credentials) in users.iter().filter(|it| is_all || self.name == Some(&it.0)) {
+            let credentials = credentials.iter().filter_map(|it| {
+                let mechanism = ScramMechanism::from_id(it.mechanism)?.name();
+                Some(format!("{mechanism}=iterations={}", it.iterations))
+            });
+            let (user, credentials) = (title(Some(user)), Vec::from_iter(credentials).join(", "));
+            text += &format!("SCRAM credential configs for {user} are {credentials}\n");
+        }
+        Ok(text)
     }
 
     pub(super) async fn alter(
@@ -47,8 +67,7 @@ impl Entity<'_> {
         };
         let options: Vec<String> = quotas.iter().map(|it| format!("--quota={it}")).collect();
         let cluster = connection.connect().await?;
-        connection
-            .finish(delegate(&cluster, &["quota", action], &options, &[self.argument()]).await?)
+        delegate(&cluster, &["quota", action], &options, &[self.argument()]).await
     }
 
     async fn alter_credentials(
@@ -86,6 +105,15 @@ impl Entity<'_> {
     }
 }
 
+/// Formats a quota as Java does, with an exponent from ten million on.
+fn java_double(value: f64) -> String {
+    if (1e-3..1e7).contains(&value) {
+        return format!("{value:?}");
+    }
+    let text = format!("{value:E}");
+    if text.contains('.') { text } else { text.replace('E', ".0E") }
+}
+
 fn invalid() -> Error {
     Error::Usage(format!(
         "expected either quotas as NAME=NUMBER, or credentials of a named user as \
@@ -117,6 +145,12 @@ fn credential(config: &str) -> Option<(ScramMechanism, Secret, u32)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn formats_numbers_as_java() {
+        let found = [1024.0, 12.5, 2e7, 10_485_760.0].map(java_double);
+        assert_eq!(found, ["1024.0", "12.5", "2.0E7", "1.048576E7"]);
+    }
 
     #[test]
     fn parses_credentials() {

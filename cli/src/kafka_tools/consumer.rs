@@ -22,6 +22,7 @@ use crate::cluster::{Cluster, Isolation, Resource, ResourceKind};
 use crate::commands::consume::{self, Group, Output, Selection};
 use crate::error::{Error, Result};
 use crate::input::assignment;
+use crate::input::interrupt::Interrupts;
 use crate::output::Report;
 use crate::properties::Properties;
 use crate::text::print_note;
@@ -88,7 +89,8 @@ pub(super) struct Consumer {
 struct Printer {
     formatter: Formatter,
     append_time_topics: BTreeSet<String>,
-    remaining: Option<u64>,
+    printed: u64,
+    max: Option<u64>,
     /// Notified for each record.
     activity: Rc<Notify>,
 }
@@ -119,14 +121,23 @@ impl Consumer {
         let mut printer = Printer {
             formatter,
             append_time_topics,
-            remaining: self.max_messages,
+            printed: 0,
+            max: self.max_messages,
             activity: Rc::default(),
         };
         let activity = Rc::clone(&printer.activity);
         let idle_timeout = self.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
         let idle = async { while timeout(idle_timeout, activity.notified()).await.is_ok() {} };
-        Box::pin(consume::read(&cluster, selection, group, &mut printer, idle)).await?;
-        Ok(Report::default())
+        let mut interrupts = Interrupts::all()?;
+        let stop = async {
+            tokio::select! {
+                () = idle => {}
+                () = interrupts.next() => {}
+            }
+        };
+        let outcome = Box::pin(consume::read(&cluster, selection, group, &mut printer, stop)).await;
+        let _ = writeln!(io::stderr(), "Processed a total of {} messages", printer.printed);
+        outcome.map(|()| Report::default())
     }
 
     /// Applies the client configs that select records. Options take precedence.
@@ -203,7 +214,7 @@ async fn is_append_time(cluster: &Cluster, topic: &str) -> bool {
 
 impl Output for Printer {
     fn is_full(&self) -> bool {
-        self.remaining == Some(0)
+        self.max.is_some_and(|max| self.printed >= max)
     }
 }
 
@@ -220,7 +231,7 @@ impl Sink for Printer {
         self.formatter.is_append_time = self.append_time_topics.contains(topic);
         io::stdout().write_all(&self.formatter.line(partition, record)?)?;
         self.activity.notify_one();
-        self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));
+        self.printed += 1;
         Ok(if self.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 

@@ -1,15 +1,23 @@
 //! `kafka-consumer-groups.sh`.
 
-use clap::{ArgAction, ArgGroup, Args};
-use jiff::{Span, SpanRelativeTo, Timestamp};
-use serde_json::json;
+mod description;
 
-use super::session::{Connection, delegate, on_success};
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use jiff::{Span, SpanRelativeTo, Timestamp};
+use tokio::time::timeout;
+
+use self::description::{Description, columns};
+use super::session::{Connection, delegate};
 use crate::admin::groups::list_all;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
-use crate::output::{Format, Report, Table};
+use crate::kubernetes::items;
+use crate::output::{Format, Report, cell};
+use crate::text::printable;
 
+const CHANGES: [&str; 3] = ["delete", "reset_offsets", "delete_offsets"];
 const NOT_RESET: [&str; 4] = ["list", "describe", "delete", "delete_offsets"];
 
 #[derive(Debug, Args)]
@@ -39,13 +47,21 @@ pub(super) struct Groups {
     /// Select all consumer groups.
     #[arg(long, conflicts_with_all = ["group", "reset_offsets", "delete_offsets"])]
     all_groups: bool,
-    /// Include group states in --list. --describe always shows states and offsets.
-    #[arg(long, aliases = ["offsets", "verbose"], action = ArgAction::Count)]
-    #[arg(conflicts_with_all = ["delete", "reset_offsets", "delete_offsets"])]
-    state: u8,
-    /// With --describe, list the members and their partitions.
-    #[arg(long, conflicts_with_all = ["list", "delete", "reset_offsets", "delete_offsets"])]
+    /// Show the state of each group.
+    #[arg(long, conflicts_with_all = CHANGES)]
+    state: bool,
+    /// With --describe, show the offsets and lag, as is the default.
+    #[arg(long, conflicts_with_all = CHANGES, conflicts_with_all = ["list", "state", "members"])]
+    offsets: bool,
+    /// With --describe, show the members.
+    #[arg(long, conflicts_with_all = CHANGES, conflicts_with_all = ["list", "state"])]
     members: bool,
+    /// With --describe, add epochs and assignments.
+    #[arg(long, conflicts_with_all = CHANGES)]
+    verbose: bool,
+    /// Fail if the action takes longer than this many milliseconds, once a broker is up.
+    #[arg(long, value_name = "MS")]
+    timeout: Option<u64>,
     /// Topic, optionally with partitions, as in orders:0,1 (repeatable).
     #[arg(long, conflicts_with_all = ["list", "describe", "delete", "all_topics"])]
     topic: Vec<String>,
@@ -91,9 +107,15 @@ impl Groups {
     pub(super) async fn run(&self) -> Result<Report> {
         let (action, options) = self.command()?;
         let cluster = self.connection.connect().await?;
+        let limit = self.timeout.map_or(Duration::MAX, Duration::from_millis);
+        let outcome = timeout(limit, Box::pin(self.act(&cluster, action, &options))).await;
+        outcome.map_err(|_| Error::Failed("timed out: raise --timeout".to_owned()))?
+    }
+
+    async fn act(&self, cluster: &Cluster, action: &str, options: &[String]) -> Result<Report> {
         let mut names = self.group.clone();
         if self.all_groups && !self.list {
-            let mut all = list_all(&cluster).await?;
+            let mut all = list_all(cluster).await?;
             // As in Apache Kafka, this excludes share, streams and Connect groups.
             all.retain(|_, (_, group)| matches!(group.protocol_type.as_str(), "" | "consumer"));
             if all.is_empty() {
@@ -101,18 +123,56 @@ impl Groups {
             }
             names.extend(all.into_keys());
         }
-        if self.members {
-            return Box::pin(members(&cluster, &names)).await;
+        if self.describe {
+            let mut text = String::new();
+            for name in &names {
+                let group = Box::pin(Description::read(cluster, name, self.verbose)).await?;
+                text += &match (self.state, self.members) {
+                    (true, _) => group.state(),
+                    (_, true) => group.members(),
+                    _ => Box::pin(group.offsets(cluster)).await?,
+                };
+            }
+            return Ok(Report::default().with_text(text));
         }
-        let mut report = delegate(&cluster, &["group", action], &options, &names).await?;
-        if self.list && self.state == 0 {
-            let names = report.render(Format::Name);
-            return on_success(report, names);
-        }
+        let mut report = delegate(cluster, &["group", action], options, &names).await?;
         if self.reset_offsets && !self.execute && !self.dry_run {
             report.warnings.push("nothing was changed: add --execute to commit".to_owned());
         }
+        if !self.export {
+            let text = self.text(&report);
+            report = report.with_text(text);
+        }
         self.connection.finish(report)
+    }
+
+    /// Prints the result of `barnabas group` as Kafka does.
+    fn text(&self, report: &Report) -> String {
+        let (value, group) = (report.value(), printable(&self.group.concat()));
+        let rows = items(&value);
+        if self.list && self.state {
+            let rows = rows.map(|it| vec![cell(&it["name"]), cell(&it["state"])]);
+            columns(&[("GROUP", 25), ("STATE", 20)], rows.collect())
+        } else if self.list {
+            report.render(Format::Name)
+        } else if self.reset_offsets {
+            let head = [("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 0)];
+            let rows = rows.map(|it| {
+                vec![group.clone(), cell(&it["topic"]), cell(&it["partition"]), cell(&it["after"])]
+            });
+            format!("\n{}", columns(&head, rows.collect()))
+        } else if !report.failures.is_empty() {
+            // Kafka's messages would claim success.
+            report.render(Format::Table)
+        } else if self.delete {
+            let names = Vec::from_iter(rows.map(|it| cell(&it["name"]))).join("', '");
+            format!("Deletion of requested consumer groups ('{names}') was successful.\n")
+        } else {
+            let rows = rows
+                .map(|it| vec![cell(&it["topic"]), cell(&it["partition"]), "Successful".into()]);
+            let table = columns(&[("TOPIC", 15), ("PARTITION", 10), ("STATUS", 0)], rows.collect());
+            format!("Request succeeded for deleting offsets from group {group}.\n\n{table}")
+        }
     }
 
     /// Returns the equivalent subcommand of `barnabas group`, and its options.
@@ -147,31 +207,6 @@ impl Groups {
         options.extend(flags.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()));
         Ok(("reset", options))
     }
-}
-
-async fn members(cluster: &Cluster, names: &[String]) -> Result<Report> {
-    let mut table = Table::new(&["group", "member", "host", "client", "partitions"]);
-    for name in names {
-        let group = cluster.group(&cluster.coordinator(name).await?, name).await?;
-        let mut all = group.share_members;
-        for member in group.consumers {
-            let owned = group.owners.iter().filter(|it| *it.1 == member);
-            let owned: Vec<_> = owned.map(|it| it.0.clone()).collect();
-            all.push((member, owned));
-        }
-        for (it, owned) in all {
-            let owned: Vec<_> =
-                owned.iter().map(|(topic, index)| format!("{topic}-{index}")).collect();
-            table.push([
-                json!(name),
-                json!(it.member),
-                json!(it.host),
-                json!(it.client),
-                json!(owned),
-            ]);
-        }
-    }
-    Ok(Report::from_table("members", table))
 }
 
 fn offset(text: &str) -> std::result::Result<String, &'static str> {

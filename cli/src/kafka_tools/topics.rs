@@ -1,7 +1,13 @@
 //! `kafka-topics.sh`.
 
-use barnabas_client::cluster::{Moves, retry};
+use std::collections::BTreeMap;
+
+use barnabas_client::cluster::{Moves, creatable_topic, retry};
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::DescribeTopicPartitionsRequest;
+use barnabas_wire::api::create_partitions::{CreatePartitionsAssignment, CreatePartitionsTopic};
+use barnabas_wire::api::create_topics::CreatableReplicaAssignment;
+use barnabas_wire::api::describe_topic_partitions::{RequestCursor, TopicRequest};
 use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
 use clap::{ArgGroup, Args};
 
@@ -16,6 +22,9 @@ use crate::text::printable;
 const DEFAULT_CONFIG: i8 = 5;
 const NOT_DESCRIBE: [&str; 4] = ["list", "create", "alter", "delete"];
 const NOT_CREATE: [&str; 4] = ["list", "describe", "alter", "delete"];
+
+/// The replicas of one partition. With an alias, clap takes the list as one value.
+type BrokerIds = Vec<i32>;
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)))]
@@ -47,6 +56,11 @@ pub(super) struct Topics {
     /// Replication factor of the new topic.
     #[arg(long, conflicts_with_all = NOT_CREATE)]
     replication_factor: Option<i16>,
+    /// Brokers of each partition, such as 1:2,2:3 for two partitions. With --alter, the entries of
+    /// existing partitions are ignored.
+    #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = broker_ids)]
+    #[arg(conflicts_with_all = ["list", "describe", "delete", "replication_factor"])]
+    replica_assignment: Vec<BrokerIds>,
     /// Config of the new topic (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     #[arg(conflicts_with_all = NOT_CREATE)]
@@ -86,9 +100,21 @@ impl Topics {
             let is_expected = error.is_not_found() && (self.if_exists || self.list);
             return if is_expected { Ok(Report::default()) } else { Err(error.into()) };
         }
+        if self.alter && !self.replica_assignment.is_empty() {
+            let name = names.concat();
+            let new = self.replica_assignment.iter().skip(metadata.topic(&name)?.partitions.len());
+            let new = new.map(|ids| CreatePartitionsAssignment { broker_ids: ids.clone() });
+            let count = self.partitions.unwrap_or_default();
+            let topic = CreatePartitionsTopic { name, count, assignments: Some(new.collect()) };
+            for (_, result) in cluster.create_partitions(vec![topic], false).await? {
+                result?;
+            }
+            return Ok(Report::default());
+        }
         if self.alter || self.delete {
+            let options = Vec::from_iter(self.partitions.map(|it| format!("--partitions={it}")));
             let command = ["topic", if self.alter { "alter" } else { "delete" }];
-            let report = delegate(&cluster, &command, &self.options(), names).await?;
+            let report = delegate(&cluster, &command, &options, names).await?;
             return on_success(report, String::new());
         }
         let (mut text, mut moves) = (String::new(), Moves::default());
@@ -107,10 +133,25 @@ impl Topics {
     }
 
     async fn create_topic(&self, cluster: &Cluster) -> Result<Report> {
-        let (options, names) = (self.options(), self.topic.as_slice());
+        let names = self.topic.as_slice();
+        let configs = self.config.iter().map(|(name, value)| (name, value));
+        let (partitions, factor) = (self.partitions, self.replication_factor);
+        let mut topic = creatable_topic(
+            &names.concat(),
+            partitions.unwrap_or(-1),
+            factor.unwrap_or(-1),
+            configs,
+        );
+        for (partition_index, broker_ids) in (0..).zip(self.replica_assignment.clone()) {
+            topic.assignments.push(CreatableReplicaAssignment { partition_index, broker_ids });
+        }
         let create = || async {
-            let report = delegate(cluster, &["topic", "create"], &options, names).await?;
-            on_success(report, format!("Created topic {}.\n", names.concat()))
+            for (_, result) in cluster.create_topics(vec![topic.clone()], false).await? {
+                result?;
+            }
+            // Creation has succeeded even if this wait times out.
+            let _ = cluster.await_topics(names).await;
+            Ok(Report::default().with_text(format!("Created topic {}.\n", topic.name)))
         };
         // Without a JVM's startup delay, this may run before all brokers have registered.
         match retry(|error| has_code(error, ErrorCode::INVALID_REPLICATION_FACTOR), create).await {
@@ -136,14 +177,6 @@ impl Topics {
             || (self.under_min_isr_partitions && (is_offline || in_sync < min_isr))
             || (self.at_min_isr_partitions && in_sync == min_isr)
     }
-
-    fn options(&self) -> Vec<String> {
-        let configs = self.config.iter().map(|(name, value)| format!("--set={name}={value}"));
-        configs
-            .chain(self.partitions.map(|count| format!("--partitions={count}")))
-            .chain(self.replication_factor.map(|count| format!("--replicas={count}")))
-            .collect()
-    }
 }
 
 fn has_code(error: &Error, code: ErrorCode) -> bool {
@@ -155,6 +188,34 @@ pub(super) fn topic_name(text: &str) -> std::result::Result<String, &'static str
     is_name
         .then(|| text.to_owned())
         .ok_or("expected one topic name; lists and regular expressions are not supported")
+}
+
+fn broker_ids(text: &str) -> std::result::Result<BrokerIds, &'static str> {
+    text.split(':').map(|id| id.trim().parse().or(Err("expected IDs such as 1:2,2:3"))).collect()
+}
+
+fn list(ids: &[i32]) -> String {
+    ids.iter().map(i32::to_string).collect::<Vec<_>>().join(",")
+}
+
+/// Returns the columns of each partition that Metadata responses lack (KIP-966).
+async fn eligible_leaders(cluster: &Cluster, name: &str) -> Result<BTreeMap<i32, String>> {
+    let (mut columns, mut request) = (BTreeMap::new(), DescribeTopicPartitionsRequest::default());
+    request.topics.push(TopicRequest { name: name.to_owned() });
+    let broker = cluster.controller().await?;
+    loop {
+        let response = cluster.send(&broker, request.clone()).await?;
+        let known = columns.len();
+        for it in response.topics.into_iter().flat_map(|topic| topic.partitions) {
+            let [elr, last] = [it.eligible_leader_replicas, it.last_known_elr]
+                .map(|ids| ids.map_or_else(|| "N/A".to_owned(), |ids| list(&ids)));
+            columns.insert(it.partition_index, format!("\tElr: {elr}\tLastKnownElr: {last}"));
+        }
+        let next = response.next_cursor.filter(|_| columns.len() > known);
+        let Some(next) = next else { return Ok(columns) };
+        let (topic_name, partition_index) = (next.topic_name, next.partition_index);
+        request.cursor = Some(RequestCursor { topic_name, partition_index });
+    }
 }
 
 async fn description(
@@ -173,6 +234,7 @@ async fn description(
         .filter(|config| config.config_source != DEFAULT_CONFIG)
         .map(|config| format!("{}={}", config.name, config.value.unwrap_or_default()))
         .collect();
+    let eligible = eligible_leaders(cluster, name).await?;
     let lags = |partition| moves.is_under_replicated(name, partition);
     let name = printable(name);
     let mut text = format!(
@@ -185,15 +247,15 @@ async fn description(
     if tool.has_filter() {
         text.clear();
     }
-    let list = |ids: &[i32]| ids.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
     for partition in topic.partitions.iter().filter(|it| tool.shows(it, min_isr, lags(*it))) {
         let leader = partition.leader_id;
         text += &format!(
-            "\tTopic: {name}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\n",
+            "\tTopic: {name}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}{}\n",
             partition.partition_index,
             if leader < 0 { "none".to_owned() } else { leader.to_string() },
             list(&partition.replica_nodes),
             list(&partition.isr_nodes),
+            eligible.get(&partition.partition_index).map_or("", String::as_str),
         );
     }
     Ok(text)

@@ -50,7 +50,9 @@ pub(super) fn offsets(cli: &Cli<'_>) -> Result<()> {
 
 pub(super) fn acls(cli: &Cli<'_>) -> Result<()> {
     let add = "--add --allow-principal User:erin --consumer --topic star* --group g";
-    process::output(&mut tool(cli, "acls", add))?;
+    let added = process::output(&mut tool(cli, "acls", add))?;
+    let line = "\t(principal=User:erin, host=*, operation=DESCRIBE, permissionType=ALLOW)\n";
+    ensure!(added.contains(line), "kafka-acls.sh printed {added:?}");
     let deny = change(&mut cli.command("acl create erin --on group:g --operation read --deny"))?;
     let all = ["allow", "allow", "allow", "deny"];
     expect(cli, "acl list erin", "permission", &json!(all))?;

@@ -13,7 +13,7 @@ const CLUSTER: i8 = 4;
 const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// Resource types and their protocol codes.
-pub(super) const RESOURCES: [(&str, i8); 6] = [
+pub(crate) const RESOURCES: [(&str, i8); 6] = [
     ("topic", 2),
     ("group", 3),
     ("cluster", CLUSTER),
@@ -23,7 +23,7 @@ pub(super) const RESOURCES: [(&str, i8); 6] = [
 ];
 
 /// Operations and their protocol codes.
-pub(super) const OPERATIONS: [(&str, i8); 14] = [
+pub(crate) const OPERATIONS: [(&str, i8); 14] = [
     ("all", 2),
     ("read", 3),
     ("write", 4),
@@ -104,7 +104,7 @@ fn code_of(table: &[(&str, i8)], name: &str) -> Result<i8, String> {
 }
 
 /// Returns the name of a protocol code.
-pub(super) fn name_of<'a>(table: &[(&'a str, i8)], code: i8) -> &'a str {
+pub(crate) fn name_of<'a>(table: &[(&'a str, i8)], code: i8) -> &'a str {
     table.iter().find(|(_, entry)| *entry == code).map_or("unknown", |(name, _)| *name)
 }
 

@@ -139,7 +139,7 @@ fn is_reserved(topic: &str) -> bool {
 }
 
 /// The groups that may have configs.
-async fn group_ids(cluster: &Cluster) -> Result<Vec<String>> {
+pub(crate) async fn group_ids(cluster: &Cluster) -> Result<Vec<String>> {
     let resource_types = vec![ConfigResourceType::Group.value()];
     let request = ListConfigResourcesRequest { resource_types };
     match cluster.send_in(&cluster.controller().await?, 1, 1, request).await {
