@@ -26,6 +26,7 @@ mod selectors;
 mod tiered_storage;
 pub(crate) mod topic;
 pub(crate) mod user;
+pub(crate) mod watched;
 
 use std::collections::BTreeSet;
 
@@ -64,14 +65,16 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
 }
 
 pub(crate) fn convert_as(documents: Vec<Value>, mode: Mode) -> Result<Conversion> {
+    let watches: Vec<_> = documents.iter().flat_map(watched::watches).collect();
     let all = documents.into_iter().map(|it| Object::read_as(it, mode));
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
     let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_convertible);
     if let Some(Object { kind, .. }) = all.iter().find(|object| object.name.is_empty()) {
         return Err(Error::Usage(format!("a {kind} has no name: set `metadata.name` to a string")));
     }
-    let namespace = namespace(&all)?;
     let mut conversion = Conversion::default();
+    watched::gather(&watches, &mut all, &mut conversion.notes)?;
+    let namespace = namespace(&all)?;
     for object in all.extract_if(.., |it| !it.namespace.is_empty() && it.namespace != namespace) {
         let text = format!("left out: import the namespace {} separately", object.namespace);
         conversion.notes.add(&object.kind, &object.name, &text);

@@ -12,6 +12,7 @@ spec:
       tls: true
       authentication: {type: scram-sha-512}
     authorization: {type: simple}
+    config: {default.replication.factor: 3, min.insync.replicas: 2}
   entityOperator:
     topicOperator: {}
     userOperator: {}

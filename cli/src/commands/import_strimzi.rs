@@ -16,8 +16,8 @@ use crate::yaml;
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportStrimzi {
-    /// YAML or JSON files with Strimzi resources, or - for standard input. By default, resources
-    /// are read from the namespace selected by -n and --context.
+    /// YAML or JSON files with Strimzi resources, their directories, or - for standard input. By
+    /// default, resources are read from the namespace selected by -n and --context.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
     /// Also print a KafkaClusterLink that copies all topics and groups at the same offsets.
@@ -50,7 +50,8 @@ pub(crate) async fn run(
         conversion.add_link(kafka, import.source_namespace.as_deref());
     }
     if conversion.resources.is_empty() && conversion.failures.is_empty() {
-        let text = "no Strimzi resource to convert: select a namespace with -n, or files with -f";
+        let text = "no Strimzi resource to convert: select a Kafka's namespace with -n, or its \
+                    files with -f";
         conversion.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();

@@ -7,22 +7,46 @@ use barnabas_properties::{UNDECODED, check_decoded, decode};
 use serde_json::Value;
 
 use crate::error::Error;
+use crate::text::print_note;
 use crate::yaml;
 
 /// File name for standard input.
 const STDIN: &str = "-";
 
-/// Returns the resources in `files`. Accepts UTF-16, which PowerShell's `>` writes.
-pub(crate) fn read_files(files: &[PathBuf]) -> Result<Vec<Value>, Error> {
+/// Returns the resources in files and directories. Accepts UTF-16, which PowerShell's `>` writes.
+pub(crate) fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Error> {
+    let unreadable =
+        |path: &Path, error| Error::Usage(format!("failed to read {}: {error}", path.display()));
     let mut all = Vec::new();
-    for file in files {
-        let name = file.display();
-        let bytes = read_bytes(file)
-            .map_err(|error| Error::Usage(format!("failed to read {name}: {error}")))?;
-        let found = parse(&decode(&bytes));
-        all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
+    for path in paths {
+        for file in files(path).map_err(|error| unreadable(path, error))? {
+            let bytes = read_bytes(&file).map_err(|error| unreadable(&file, error))?;
+            let (found, name) = (parse(&decode(&bytes)), file.display());
+            all.extend(found.map_err(|reason| Error::Usage(format!("{name}: {reason}")))?);
+        }
     }
     Ok(all)
+}
+
+/// Expands a directory to its manifests. Like kubectl, skips subdirectories.
+fn files(path: &Path) -> io::Result<Vec<PathBuf>> {
+    if path == Path::new(STDIN) || !path.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let mut files = Vec::new();
+    for entry in path.read_dir()? {
+        let file = entry?.path();
+        if file.is_dir() {
+            print_note(&format!("skipping the directory {}: add it with -f", file.display()));
+        } else if file.extension().is_some_and(|it| it == "yaml" || it == "yml" || it == "json") {
+            files.push(file);
+        }
+    }
+    if files.is_empty() {
+        return Err(io::Error::other("the directory has no .yaml, .yml or .json file"));
+    }
+    files.sort();
+    Ok(files)
 }
 
 /// Like [`read`], for a result of [`decode`].
@@ -95,6 +119,17 @@ mod tests {
         let units = "\u{feff}kind: A\r\n".encode_utf16();
         std::fs::write(&file, units.flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).unwrap();
         assert_eq!(read_files(&[file.path().to_owned()]).unwrap(), [json!({"kind": "A"})]);
+    }
+
+    #[test]
+    fn reads_the_manifests_of_a_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let read = || read_files(&[dir.path().to_owned()]);
+        assert!(read().unwrap_err().to_string().contains("has no .yaml"));
+        for name in ["c.json", "a.yml", "README.md", "b.yaml"] {
+            std::fs::write(dir.path().join(name), json!({"kind": name}).to_string()).unwrap();
+        }
+        assert_eq!(read().unwrap(), ["a.yml", "b.yaml", "c.json"].map(|it| json!({"kind": it})));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::Namespace;
 
 /// Serves the namespace `shop`. `routes` maps a path below the namespace to an object, the items of
-/// a list, or an HTTP status. Other paths are not found.
+/// a list, or an HTTP status. Paths of other namespaces start with their name.
 pub(crate) async fn serve(routes: Value) -> Namespace {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -27,7 +27,8 @@ async fn respond(mut stream: TcpStream, routes: Value) {
         let Ok(byte) = stream.read_u8().await else { return };
         head.push(byte.into());
     }
-    let path = head.split_once("/namespaces/shop/").unwrap().1.split([' ', '?']).next().unwrap();
+    let path = head.split_once("/namespaces/").unwrap().1.split([' ', '?']).next().unwrap();
+    let path = path.strip_prefix("shop/").unwrap_or(path);
     let (code, body) = match &routes[path] {
         Value::Array(items) => (200, json!({"metadata": {}, "items": items})),
         object @ Value::Object(_) => (200, object.clone()),

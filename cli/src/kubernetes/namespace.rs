@@ -77,6 +77,11 @@ pub(crate) struct Namespace {
 }
 
 impl Namespace {
+    /// Another namespace of the same Kubernetes cluster.
+    pub(crate) fn other(&self, name: &str) -> Self {
+        Self { client: self.client.clone(), name: name.to_owned() }
+    }
+
     pub(crate) async fn get(&self, kind: ApiKind, name: &str) -> Result<DynamicObject> {
         let response = self.api(kind).get(name).await;
         response.map_err(|error| api_error(&format!("{} {name}", kind.name), &error))

@@ -11,6 +11,10 @@ use super::pools::node_pools;
 use super::tiered_storage::tiered_storage;
 use super::user::principal;
 
+/// The configs that are 1 in Strimzi unless they are set, with the operator's defaults.
+const ONE_BY_DEFAULT: [(&str, u8); 2] = [(REPLICAS, 3), ("min.insync.replicas", 2)];
+pub(super) const REPLICAS: &str = "default.replication.factor";
+
 /// Returns the super users, or `None` if the cluster does not use authorization.
 pub(super) fn super_users(kafka: &mut Object, users: &[Object]) -> Option<Vec<String>> {
     let path = "/spec/kafka/authorization";
@@ -62,6 +66,16 @@ pub(crate) fn spec(
     }
     put(&mut spec, "tieredStorage", tiered_storage(kafka, &name));
     put(&mut spec, "config", configs(kafka, "/spec/kafka/config", &broker::CONFIGS));
+    for (name, recommended) in ONE_BY_DEFAULT {
+        if spec["config"][name].is_null() {
+            spec["config"][name] = json!(1);
+            let text = format!(
+                "stays 1, as in Strimzi, also for the topics of Connect and mirrors. With three \
+                 brokers and enough disk space, {recommended} is safer"
+            );
+            kafka.note_for_copy(&format!("/spec/kafka/config/{name}"), &Value::Null, &text);
+        }
+    }
     kafka.note_for_copy(
         "",
         &Value::Null,

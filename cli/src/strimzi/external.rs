@@ -83,6 +83,10 @@ impl<'a> External<'a> {
                         clusters run, they need different DNS names and static addresses";
             kafka.note_for_copy(at, &Value::Null, text);
         }
+        // Strimzi creates a bootstrap load balancer by default, and the operator only on request.
+        if has_bootstrap && type_ == "loadbalancer" && listener["bootstrap"].is_null() {
+            listener["bootstrap"] = json!({});
+        }
         is_complete
     }
 

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Conversion;
+use super::cluster::REPLICAS;
 use super::names::cluster_name;
 use super::object::{Object, put};
 use crate::error::Error;
@@ -15,10 +16,11 @@ impl Conversion {
     /// `namespace` replaces that of `kafka` in the source's address.
     pub(crate) fn add_link(&mut self, kafka: &Object, namespace: Option<&str>) {
         let name = cluster_name(&kafka.name);
-        let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
-        if !clusters.any(|it| it["metadata"]["name"] == name) {
-            return;
-        }
+        let Some(cluster) = self.find("KafkaCluster", &name) else { return };
+        let default = cluster["spec"]["config"][REPLICAS].as_i64();
+        let topics = self.resources.iter().filter(|it| it["kind"] == "KafkaTopic");
+        let topics = topics.map(|it| &it["spec"]).filter(|it| it["clusterRef"]["name"] == name);
+        let highest = topics.filter_map(|it| it["replicas"].as_i64()).max();
         let (source, mut notes) = match source(kafka, namespace.unwrap_or(&kafka.namespace)) {
             Ok(found) => found,
             Err(reason) => {
@@ -26,7 +28,7 @@ impl Conversion {
                 return;
             }
         };
-        let spec = json!({
+        let mut spec = json!({
             "clusterRef": {"name": name},
             "source": source,
             "topics": ["*"],
@@ -35,6 +37,13 @@ impl Conversion {
             "excludeGroups": ["__strimzi*"],
             "followLogStart": ["*-repartition"],
         });
+        // All copies get one replication factor, and none may be less durable than its source.
+        if highest > default {
+            spec["replicationFactor"] = json!(highest);
+            let text = "`replicationFactor` is the highest of the KafkaTopics, and applies to all \
+                        copies: check that the volumes have room";
+            notes.push(text.to_owned());
+        }
         self.add("KafkaClusterLink", &name, &spec);
         let text = "its topics are read-only until you stop the clients and set `state: Promoted`. \
                     Review `topics`, `groups` and `followLogStart`. `_schemas` needs a second link";
@@ -111,12 +120,15 @@ mod tests {
         let spec = json!({"kafka": {"listeners": listeners}});
         let kafka = Object::read(json!({"metadata": {"name": "shop"}, "spec": spec}));
         let mut conversion = Conversion::default();
-        conversion.add("KafkaCluster", "shop", &json!({}));
+        conversion.add("KafkaCluster", "shop", &json!({"config": {REPLICAS: 1}}));
         conversion.add_link(&kafka, None);
         assert!(conversion.failures[0].to_string().contains("--source-namespace"));
+        let topic = json!({"clusterRef": {"name": "shop"}, "replicas": 2});
+        conversion.add("KafkaTopic", "orders", &topic);
         conversion.add_link(&kafka, Some("old"));
         let link: KafkaClusterLinkSpec =
-            serde_json::from_value(conversion.resources[1]["spec"].clone()).unwrap();
+            serde_json::from_value(conversion.resources[2]["spec"].clone()).unwrap();
+        assert_eq!(link.replication_factor, Some(2));
         assert_eq!(link.source.bootstrap_servers, "shop-kafka-bootstrap.old.svc:1");
         assert_eq!(link.source.tls.unwrap().ca.unwrap().secret_name, "shop-cluster-ca-cert");
         assert_eq!(link.source.authentication.unwrap().secret_name, "shop-link");

@@ -3,6 +3,8 @@
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
+use super::object::Object;
+use super::watched::watches;
 use crate::error::{Error, Result};
 use crate::kubernetes::{ApiKind, Namespace};
 use crate::text::print_note;
@@ -27,7 +29,7 @@ const OPTIONAL: [(&str, &str); 5] = [
     ("KafkaRebalance", "kafkarebalances"),
 ];
 
-/// Lists all Strimzi resources as manifests.
+/// Lists all Strimzi resources as manifests, with those that its clusters watch elsewhere.
 pub(crate) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     let mut all = Vec::new();
     for kind in IMPORTED.into_iter().chain(OPTIONAL) {
@@ -35,6 +37,12 @@ pub(crate) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
             Ok(found) => all.extend(found),
             Err(error) if OPTIONAL.contains(&kind) => print_note(&error.to_string()),
             Err(error) => return Err(error),
+        }
+    }
+    for watch in Vec::from_iter(all.iter().flat_map(watches)) {
+        for kind in IMPORTED.into_iter().filter(|kind| kind.0 == watch.kind) {
+            let found = list_kind(&namespace.other(&watch.namespace), kind).await?.into_iter();
+            all.extend(found.filter(|it| watch.selects(&Object::read(it.clone()))));
         }
     }
     Ok(all)
@@ -75,6 +83,23 @@ fn document(object: &DynamicObject, version: &str, kind: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kubernetes::mock;
+
+    #[tokio::test]
+    async fn lists_the_users_of_a_watched_namespace() {
+        let spec = json!({"entityOperator": {"userOperator": {"watchedNamespace": "apps"}}});
+        let user =
+            |name| json!({"metadata": {"name": name, "labels": {"strimzi.io/cluster": name}}});
+        let mut routes = json!({
+            "kafkas": [{"metadata": {"name": "own"}, "spec": spec}],
+            "apps/kafkausers": [user("own"), user("other")],
+        });
+        let all = read(&mock::serve(routes.clone()).await).await.unwrap();
+        let found = all.iter().map(|it| json!([it["kind"], it["metadata"]["name"]]));
+        assert_eq!(found.collect::<Value>(), json!([["Kafka", "own"], ["KafkaUser", "own"]]));
+        routes["apps/kafkausers"] = json!(403);
+        assert!(read(&mock::serve(routes).await).await.is_err());
+    }
 
     #[test]
     fn drops_only_server_generated_metadata() {

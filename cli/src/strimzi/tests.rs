@@ -1,3 +1,4 @@
+use barnabas_metadata::config::{Scope, definition};
 use serde_json::json;
 
 use super::*;
@@ -98,14 +99,61 @@ spec:
 #[test]
 fn converts_helm_floats_to_integers() {
     let converted = imported(&[RENDERED]).resources;
-    let broker = json!({"auto.create.topics.enable": "false", "message.max.bytes": 10_485_760});
-    assert_eq!(converted[0]["spec"]["config"], broker);
+    let broker = &converted[0]["spec"]["config"];
+    assert_eq!(broker["auto.create.topics.enable"], "false");
+    assert_eq!(broker["message.max.bytes"], 10_485_760);
     let topic = json!({
         "max.compaction.lag.ms": i64::MAX,
         "retention.ms": 604_800_000,
         "segment.bytes": 1_073_741_824,
     });
     assert_eq!(converted[1]["spec"]["config"], topic);
+}
+
+#[test]
+fn operator_defaults_change_nothing() {
+    let converted = imported(&[RENDERED]);
+    let config = &converted.resources[0]["spec"]["config"];
+    let notes = converted.notes.lines().join("\n");
+    for (name, value) in barnabas_crds::config::defaults::with_defaults(&[].into(), 3) {
+        let kafka = definition(Scope::Broker, &name).unwrap().default.unwrap();
+        let is_kept = config[&name].as_i64() == kafka.parse().ok();
+        let is_noted = notes.contains(&format!("{name}: stays {kafka}"));
+        assert!(value == kafka || is_kept && is_noted, "{name}: {notes}");
+    }
+}
+
+#[test]
+fn keeps_the_bootstrap_load_balancer() {
+    let external = "type: loadbalancer, tls: true, authentication: {type: tls}";
+    let without = ", configuration: {createBootstrapService: false}";
+    for (extra, expected) in [("", json!({})), (without, Value::Null)] {
+        let text = RENDERED.replace("type: internal, tls: false", &format!("{external}{extra}"));
+        assert_eq!(imported(&[&text]).resources[0]["spec"]["listeners"][0]["bootstrap"], expected);
+    }
+}
+
+#[test]
+fn converts_the_users_of_a_watched_namespace() {
+    let kafka = CLUSTER.replace("userOperator: {}", "userOperator: {watchedNamespace: apps}");
+    let user = |name: &str, namespace: &str| {
+        format!(
+            "apiVersion: kafka.strimzi.io/v1\nkind: KafkaUser\n\
+             metadata: {{name: {name}, namespace: {namespace}, \
+             labels: {{strimzi.io/cluster: events}}}}\nspec: {{authentication: {{type: tls}}}}"
+        )
+    };
+    let converted = imported(&[&kafka, &user("watched", "apps"), &user("ignored", "messaging")]);
+    let names: Vec<_> = converted.resources.iter().map(|it| &it["metadata"]["name"]).collect();
+    assert_eq!(names, ["events", "watched"]);
+    let notes = converted.notes.lines().join("\n");
+    assert!(notes.contains("KafkaUser ignored: left out: its Kafka watches only"), "{notes}");
+    let notes = imported(&[&kafka]).notes.lines().join("\n");
+    assert!(notes.contains("its KafkaUsers in the namespace apps are missing"), "{notes}");
+
+    let twin = user("a", "messaging").replace("events", "other");
+    let all = [kafka, user("a", "apps"), twin].map(|it| documents::read(&it).unwrap());
+    assert!(convert(all.concat()).is_err_and(|it| it.to_string().ends_with("KafkaUser named a")));
 }
 
 #[test]

@@ -35,6 +35,7 @@ spec:
     annotations: {example.com/scheme: internal, timeout: '60'}
     labels: {broker: '{nodeId}'}
     bootstrap: {host: events.example.org, annotations: {timeout: '10'}}
+  config: {default.replication.factor: 1, min.insync.replicas: 1}
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser

@@ -21,6 +21,7 @@ spec:
     bootstrap: {host: bootstrap.kafka.example.com}
     ingressClass: nginx
     networkPolicy: [127.0.0.1/32]
+  config: {default.replication.factor: 1, min.insync.replicas: 1}
 ---
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser

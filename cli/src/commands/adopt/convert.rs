@@ -214,7 +214,9 @@ fn convert_cluster(found: &Found, members: &Members, findings: &mut Findings) ->
             findings.blockers.add("KafkaNodePool", name_of(raw), why);
         }
     }
-    keep_behavior(objects, &mut spec);
+    if objects.policies.is_empty() {
+        spec["networkPolicy"] = json!("Unmanaged");
+    }
     let foreign: Vec<i32> = found.nodes.iter().rev().map(|node| node.id).collect();
     spec["layout"] = json!("Strimzi");
     spec["authorization"] = authorization;
@@ -286,23 +288,4 @@ fn keep_nodes(raw: &Value, pool: &mut Value) -> Result<(), &'static str> {
     pool["firstNodeId"] = json!(ids.first());
     put(&mut pool["storage"], "volumeId", raw["spec"]["storage"]["volumes"][0]["id"].clone());
     Ok(())
-}
-
-/// Spells out what Strimzi and Kafka do by default, where the operator's defaults differ.
-fn keep_behavior(objects: &Objects, spec: &mut Value) {
-    for name in ["default.replication.factor", "min.insync.replicas"] {
-        if spec["config"][name].is_null() {
-            spec["config"][name] = json!(1);
-        }
-    }
-    if objects.policies.is_empty() {
-        spec["networkPolicy"] = json!("Unmanaged");
-    }
-    let raw = items(&objects.kafka["spec"]["kafka"]["listeners"]);
-    for (listener, raw) in spec["listeners"].as_array_mut().into_iter().flatten().zip(raw) {
-        let has_bootstrap = raw["configuration"]["createBootstrapService"] != false;
-        if listener["type"] == "loadBalancer" && has_bootstrap && listener["bootstrap"].is_null() {
-            listener["bootstrap"] = json!({});
-        }
-    }
 }

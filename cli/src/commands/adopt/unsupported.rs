@@ -6,6 +6,8 @@ use serde_json::Value;
 use super::found::{Members, Objects};
 use super::objects::name_of;
 use crate::kubernetes::items;
+use crate::strimzi::object::dotted_path;
+use crate::strimzi::watched::{Watch, watches};
 
 /// The labels that Barnabas's pods have under another name, or with another value.
 const TRANSLATED: [&str; 3] =
@@ -17,9 +19,10 @@ pub(super) fn settings(found: &Objects, members: &Members) -> Vec<String> {
     for listener in items(&spec["kafka"]["listeners"]) {
         all.extend(of_listener(listener).map(|why| format!("listener {} {why}", listener["name"])));
     }
+    for Watch { kind, path, .. } in watches(&found.kafka) {
+        all.push(format!("{}: {kind}s must be in this namespace", dotted_path(path)));
+    }
     for (path, why) in [
-        ("/entityOperator/topicOperator/watchedNamespace", "topics must be in this namespace"),
-        ("/entityOperator/userOperator/watchedNamespace", "users must be in this namespace"),
         ("/entityOperator/userOperator/secretPrefix", "Secrets must have their users' names"),
         ("/kafka/tieredStorage", "Barnabas cannot read the records in remote storage"),
     ] {
