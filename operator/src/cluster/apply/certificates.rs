@@ -24,7 +24,8 @@ use tokio::time::Instant;
 
 use self::hosts::all_hosts;
 use self::secrets::{
-    REPLACE, SecretData, ca_metadata, lossy_secret_data, read, read_cas, secret_data, write,
+    PROGRESS, REPLACE, SecretData, ca_metadata, lossy_secret_data, progress, read, read_cas,
+    secret_data, write,
 };
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
@@ -455,7 +456,7 @@ fn renewed(
     let is_distributed = has_cas(NODES_CA, &nodes) && has_cas(CLIENTS_CA, &clients) && is_certified;
     let replacement =
         CaRotation::advance(annotation, is_distributed, [&mut nodes, &mut clients], now);
-    has_changed |= replacement != before;
+    has_changed |= replacement != before || entries.get(PROGRESS) != progress(replacement).as_ref();
     Ok(RenewedCas { nodes, clients, replacement, has_changed })
 }
 
@@ -722,6 +723,7 @@ mod tests {
         let waiting = check(&store(&requested, &old), last_step, 30);
         assert_eq!(waiting.replacement, CaRotation::parse(last_step));
         assert_eq!(count(&waiting), 2);
+        assert!(waiting.has_changed, "the Secret's data lacks the progress");
         let new = waiting.nodes.issue("events-node", &[], START + 30 * DAY).unwrap();
         let done = check(&store(&waiting, &new), last_step, 30);
         assert!(!done.replacement.unwrap().is_in_progress());

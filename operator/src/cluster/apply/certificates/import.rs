@@ -5,15 +5,19 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
-use super::secrets::{REPLACE, SecretData, ca_metadata, earlier_id, read, set_aside, write};
+use super::secrets::{
+    PROGRESS, REPLACE, SecretData, ca_metadata, earlier_id, read, set_aside, write,
+};
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::CLUSTER_ID;
 use crate::cluster::spec::Spec;
 use crate::condition::Health;
+use crate::pki::CaRotation;
 use crate::reason::Reason;
 
-/// Writes the `entries` of a backed-up CA Secret, unless the cluster has CAs already.
+/// Writes the `entries` of a backed-up CA Secret, unless the cluster has CAs already. A
+/// replacement of the CAs continues at its stage.
 ///
 /// # Errors
 ///
@@ -36,8 +40,9 @@ pub(crate) async fn import_cas(
             }
         }
         let metadata = ca_metadata(client, spec, found.as_ref()).await?;
+        let replacement = entries.get(PROGRESS).and_then(|it| CaRotation::parse(it));
         let entries = entries.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
-        write(client, metadata, found.is_none(), entries, None).await?;
+        write(client, metadata, found.is_none(), entries, replacement).await?;
         tracing::info!(cluster = spec.name, "restored the cluster CAs from the backup");
     }
     Ok(found.map(drop))
@@ -111,6 +116,20 @@ mod tests {
         let aside = read(&client, &with_id("new"), "events-authorities-old1").await.unwrap();
         assert!(aside.unwrap().unwrap().owner_references().is_empty());
         assert_eq!(key_of(&client, "Old_1").await.as_deref(), Some("old"));
+    }
+
+    #[tokio::test]
+    async fn replacement_continues_after_restore() {
+        const STAGE: &str = "sign for clients since 2027-01-07T08:00:00Z";
+        let (old, new, spec) = (FakeApi::default(), FakeApi::default(), with_id("id"));
+        let (old, new) = (old.client(), new.client());
+        let metadata = ca_metadata(&old, &spec, None).await.unwrap();
+        let entries = [("key", "old".to_owned())].into();
+        write(&old, metadata, true, entries, CaRotation::parse(STAGE)).await.unwrap();
+        let backup = secret_data(read_cas(&old, &spec).await.unwrap().unwrap().unwrap());
+        import_cas(&new, &spec, &backup).await.unwrap().unwrap();
+        let restored = read_cas(&new, &spec).await.unwrap().unwrap().unwrap();
+        assert_eq!(restored.annotations()[REPLACE], STAGE);
     }
 
     #[tokio::test]

@@ -22,6 +22,10 @@ use crate::pki::CaRotation;
 /// Annotation on the CA Secret that requests a [`CaRotation`] and then records its progress.
 pub(super) const REPLACE: &str = "kafka.barnabas.dev/replace";
 
+/// Key in the CA Secret that repeats the progress in [`REPLACE`], because backups have no
+/// annotations.
+pub(super) const PROGRESS: &str = "replacement";
+
 /// Label of the Secrets with the CAs of deleted clusters. Its value is their name.
 const CAS_OF: &str = "kafka.barnabas.dev/cas-of";
 
@@ -114,14 +118,21 @@ pub(super) fn lossy_secret_data(secret: Secret) -> SecretData {
     data.map(|(key, value)| (key, String::from_utf8_lossy(&value.0).into_owned())).collect()
 }
 
+/// The value of [`PROGRESS`].
+pub(super) fn progress(replacement: Option<CaRotation>) -> Option<String> {
+    replacement.filter(|it| it.is_in_progress()).map(|it| it.to_string())
+}
+
 /// Writes a Secret, annotated with the progress of the CA replacement.
 pub(super) async fn write(
     client: &Client,
     mut metadata: ObjectMeta,
     is_new: bool,
-    entries: BTreeMap<&str, String>,
+    mut entries: BTreeMap<&str, String>,
     replacement: Option<CaRotation>,
 ) -> kube::Result<()> {
+    entries.remove(PROGRESS);
+    entries.extend(progress(replacement).map(|text| (PROGRESS, text)));
     let data =
         entries.into_iter().map(|(key, text)| (key.to_owned(), ByteString(text.into_bytes())));
     if let Some(replacement) = replacement {
