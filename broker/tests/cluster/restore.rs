@@ -1,5 +1,6 @@
 //! Restores of a lost cluster and of a deleted topic.
 
+mod clients;
 mod fixture;
 mod formats;
 
@@ -349,7 +350,7 @@ fn write_state(cluster: &Fixture) {
         salted_password: SecretBytes(vec![2; 32].into()),
     }];
     client.call(0, &AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions });
-    commit(cluster);
+    commit(cluster, "g", "t", 3);
     eventually(TIMEOUT, || {
         let schema = r#"{"schema":"\"int\""}"#;
         let response = http(cluster.registry_ports[1], "POST /subjects/s/versions", schema);

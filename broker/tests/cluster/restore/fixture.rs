@@ -125,12 +125,13 @@ impl Fixture {
     }
 }
 
-/// Commits offset 3 of `t-0`.
-pub(super) fn commit(cluster: &Fixture) {
+/// Commits an offset of partition 0.
+pub(super) fn commit(cluster: &Fixture, group: &str, topic: &str, offset: i64) {
     let mut client = cluster.nodes.client(1);
     eventually(TIMEOUT, || {
-        let response =
-            client.coordinator("g").map(|id| cluster.nodes.client(id).commit("g", "t", 3));
+        let response = client
+            .coordinator(group)
+            .map(|id| cluster.nodes.client(id).commit(group, topic, offset));
         response.is_some_and(|it| it.expect("response should arrive") == ErrorCode::NONE)
     });
 }

@@ -30,7 +30,7 @@ fn restores_partial_generation_with_lowered_offsets() {
     old.create("live", &[]);
     create_on(&old, 2, 1);
     old.produce("t", BatchOptions::default());
-    commit(&old);
+    commit(&old, "g", "t", 3);
     old.await_backup();
     assert_eq!(old.nodes.terminate(2), Some(0));
     old.produce("live", BatchOptions::default());

@@ -118,6 +118,10 @@ pub struct GenerationSummary {
     /// The names of up to 10 of them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stale_partitions: Vec<String>,
+    /// Whether all brokers would retain the group offsets of a deleted topic. 0.5.0 does not, and
+    /// drops the field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retains_offsets: bool,
 }
 
 /// The encrypted objects of a generation.
@@ -163,6 +167,9 @@ pub struct DeletedTopic {
     /// Whether the topic was not deleted, but one of its logs went backwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rewound: bool,
+    /// See [`GenerationSummary::retains_offsets`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retains_offsets: bool,
 }
 
 impl DeletedTopic {
@@ -184,6 +191,7 @@ impl DeletedTopic {
             is_unconfirmed: false,
             needs_marker: true,
             is_rewound: false,
+            retains_offsets: last.retains_offsets,
         }
     }
 
@@ -354,7 +362,7 @@ impl Catalog {
         kept.extend(self.first_of_periods(1, retention.daily));
         kept.extend(self.first_of_periods(7, retention.weekly));
         kept.extend(pinned.iter().copied());
-        // Only a cluster restore returns group offsets, and it needs the whole generation.
+        // Only a cluster restore rewinds group offsets, and it needs the whole generation.
         let mut rewound: BTreeSet<_> = self.rewound_topics().map(|it| it.generation).collect();
         rewound.retain(|number| self.find(Some(*number)).is_some());
         kept.extend(rewound.first().into_iter().chain(rewound.last()).copied());

@@ -11,6 +11,7 @@ mod topics;
 
 pub use barnabas_metadata::restore::restore_warning;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
@@ -77,6 +78,10 @@ pub struct RestoredTopic {
     pub replication_factor: i16,
     /// The last leader epoch of each partition.
     pub leader_epochs: Vec<i32>,
+    /// The offsets of each partition.
+    pub offsets: Vec<Range<i64>>,
+    /// Until this wall time, a group without an offset starts at the first restored record.
+    pub rewind_until_ms: i64,
     /// The end offset of each partition, if the logs may have producers of a link's source.
     pub copy_ends: Option<Vec<i64>>,
 }

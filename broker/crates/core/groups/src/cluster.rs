@@ -44,6 +44,16 @@ pub trait Cluster: Debug + Send + Sync {
         i64::MIN
     }
 
+    /// Whether a deleted topic may be restored, so that its offsets are worth keeping.
+    fn has_backups(&self) -> bool {
+        false
+    }
+
+    /// The topic id and the end offset of the backup that a partition was restored from.
+    fn restored_from(&self, _topic: Uuid, _partition: i32) -> Option<(Uuid, i64)> {
+        None
+    }
+
     /// Whether the limits of tenants leave room for a new group. If so, the group counts at once.
     /// The coordinator has `total` groups, and `count` returns those with a prefix.
     fn admits_group(&self, _group: &str, _total: usize, _count: &dyn Fn(&str) -> usize) -> bool {

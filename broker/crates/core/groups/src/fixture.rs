@@ -286,6 +286,8 @@ pub(crate) fn commit(member: &str, generation: i32, offset: i64) -> OffsetCommit
 pub(crate) struct Topics {
     pub(crate) version: i64,
     pub(crate) topics: Vec<(&'static str, i32)>,
+    /// The backup that every partition was restored from, if the cluster has backups.
+    pub(crate) restored: Option<(Uuid, i64)>,
 }
 
 pub(crate) fn id(name: &str) -> Uuid {
@@ -314,6 +316,14 @@ impl Cluster for Topics {
         (self.version == LINKED_VERSION && topic == id("t")).then_some(LINK)
     }
 
+    fn has_backups(&self) -> bool {
+        self.restored.is_some()
+    }
+
+    fn restored_from(&self, _: Uuid, _: i32) -> Option<(Uuid, i64)> {
+        self.restored
+    }
+
     fn topics_version(&self) -> i64 {
         self.version
     }
@@ -332,5 +342,9 @@ impl Cluster for Topics {
 }
 
 pub(crate) fn set_topics(fixture: &mut Fixture, version: i64, topics: &[(&'static str, i32)]) {
-    fixture.coordinator.set_cluster(Arc::new(Topics { version, topics: topics.to_vec() }));
+    fixture.coordinator.set_cluster(Arc::new(Topics {
+        version,
+        topics: topics.to_vec(),
+        restored: None,
+    }));
 }

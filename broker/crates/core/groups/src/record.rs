@@ -18,6 +18,7 @@ pub(crate) use consumer::{
     ClassicMember, ClassicProtocol, ConsumerRecord, GroupEpoch, MatchedTopics, MemberSubscription,
 };
 pub use group_metadata::{GroupMetadataValue as GroupMetadata, MemberMetadata};
+pub(crate) use offset_commit::RetainedKey;
 pub(crate) use share::{ShareAssignment, ShareGroupEpoch, ShareRecord, ShareSubscription};
 pub(crate) use streams::{
     AssignmentConfig, StreamsEpoch, StreamsMember, StreamsRecord, StreamsTopology,
@@ -56,6 +57,13 @@ pub enum Decoded {
         topic: String,
         /// The partition of the committed offset.
         partition: i32,
+        /// The offset, or `None` for a tombstone.
+        committed: Option<CommittedOffset>,
+    },
+    /// An offset in a deleted topic, which a restore brings back.
+    Retained {
+        /// The group and the partition.
+        key: RetainedKey,
         /// The offset, or `None` for a tombstone.
         committed: Option<CommittedOffset>,
     },
@@ -111,6 +119,8 @@ pub enum RecordError {
 const LEGACY_OFFSET_COMMIT: i16 = 0;
 const OFFSET_COMMIT: i16 = 1;
 const GROUP_METADATA: i16 = 2;
+/// A Barnabas extension, which other readers skip.
+const RETAINED_OFFSET: i16 = 20_000;
 
 /// The versions that Kafka 4.3 writes.
 const OFFSET_COMMIT_VERSION: i16 = 4;
@@ -148,6 +158,13 @@ pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> 
                 },
             ))
         }
+        RETAINED_OFFSET => {
+            let key = Message::decode(&mut key, 0)?;
+            Ok(decode_value::<OffsetCommitValue>(value)?.map_or_else(
+                |version| Decoded::Unknown { record_type, version: Some(version) },
+                |value| Decoded::Retained { key, committed: value.map(CommittedOffset::from) },
+            ))
+        }
         GROUP_METADATA => {
             let GroupMetadataKey { group } = Message::decode(&mut key, 0)?;
             let value = decode_value::<GroupMetadataValue>(value)?;
@@ -178,7 +195,19 @@ pub(crate) fn offset(
     committed: Option<&CommittedOffset>,
 ) -> Result<Record, RecordError> {
     let key = OffsetCommitKey { group: group.to_owned(), topic: topic.to_owned(), partition };
-    let value = committed
+    Ok(Record { key: encode(OFFSET_COMMIT, &key, 0)?, value: offset_value(committed)? })
+}
+
+/// Encodes an offset in a deleted topic, or a tombstone for `None`.
+pub(crate) fn retained(
+    key: &RetainedKey,
+    committed: Option<&CommittedOffset>,
+) -> Result<Record, RecordError> {
+    Ok(Record { key: encode(RETAINED_OFFSET, key, 0)?, value: offset_value(committed)? })
+}
+
+fn offset_value(committed: Option<&CommittedOffset>) -> Result<Option<Bytes>, RecordError> {
+    committed
         .map(|committed| {
             let version = if committed.expires_ms.is_some() {
                 OFFSET_COMMIT_VERSION_WITH_EXPIRY
@@ -187,8 +216,7 @@ pub(crate) fn offset(
             };
             encode(version, &OffsetCommitValue::from(committed), version)
         })
-        .transpose()?;
-    Ok(Record { key: encode(OFFSET_COMMIT, &key, 0)?, value })
+        .transpose()
 }
 
 /// Encodes classic group metadata, or a tombstone for `None`.

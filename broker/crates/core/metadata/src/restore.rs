@@ -1,6 +1,7 @@
 //! The durable state of restores from a backup.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use barnabas_wire::Uuid;
 
@@ -20,6 +21,8 @@ pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
 pub const LEADER_EPOCH_GAP: i32 = 10_000;
 /// The entry with the wall time at which the restore became [`RestorePhase::Independent`].
 const END_TIME: &str = "end.time.ms";
+/// Keeps an entry of [`RestoredLog`]s below the 32 KiB of a config value.
+const LOGS_PER_ENTRY: usize = 500;
 
 /// The progress of a cluster restore. Never decreases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,6 +61,17 @@ pub struct TopicRestore {
     pub generation: u64,
     /// The id of the topic in that generation.
     pub source_topic_id: Uuid,
+}
+
+/// What a restore of a cluster or a topic put into a partition. Stored while the topic exists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestoredLog {
+    /// The id of the topic in the backup.
+    pub source_topic_id: Uuid,
+    /// The offsets of the backup.
+    pub offsets: Range<i64>,
+    /// Until this wall time, a group without an offset starts at the first of them.
+    pub rewind_until_ms: i64,
 }
 
 /// Whether a cluster restore has yet to create topics or ACLs. `file` has the static configs.
@@ -233,6 +247,53 @@ impl TopicRestore {
     #[must_use]
     pub fn removal(topic_id: Uuid) -> MetadataRecord {
         record(TOPIC_RESTORES_RESOURCE, &topic_id.to_string(), None)
+    }
+}
+
+impl RestoredLog {
+    /// `None` if no restore created the partition, or one by release 0.5.0 or earlier.
+    #[must_use]
+    pub fn of(image: &Image, topic_id: Uuid, partition: i32) -> Option<Self> {
+        let (entries, index) =
+            (entries(image, TOPIC_RESTORES_RESOURCE)?, partition.try_into().ok()?);
+        let mut fields = entries.get(&Self::key(topic_id, index))?.split(' ');
+        let source_topic_id = fields.next()?.parse().ok()?;
+        let rewind_until_ms = fields.next()?.parse().ok()?;
+        let (start, end) = fields.nth(index % LOGS_PER_ENTRY)?.split_once('-')?;
+        Some(Self {
+            source_topic_id,
+            offsets: start.parse().ok()?..end.parse().ok()?,
+            rewind_until_ms,
+        })
+    }
+
+    /// The records that store the logs of a topic, given the offsets of each partition.
+    pub fn records(
+        topic_id: Uuid,
+        source_topic_id: Uuid,
+        rewind_until_ms: i64,
+        offsets: &[Range<i64>],
+    ) -> impl Iterator<Item = MetadataRecord> {
+        offsets.chunks(LOGS_PER_ENTRY).enumerate().map(move |(number, logs)| {
+            let logs: Vec<_> = logs.iter().map(|it| format!("{}-{}", it.start, it.end)).collect();
+            let value = format!("{source_topic_id} {rewind_until_ms} {}", logs.join(" "));
+            let key = Self::key(topic_id, number * LOGS_PER_ENTRY);
+            record(TOPIC_RESTORES_RESOURCE, &key, Some(value))
+        })
+    }
+
+    /// The records that remove the logs of deleted topics.
+    pub fn removals(image: &Image) -> impl Iterator<Item = MetadataRecord> {
+        let keys = entries(image, TOPIC_RESTORES_RESOURCE).into_iter().flat_map(|it| it.keys());
+        let is_deleted = |key: &&String| {
+            let id = key.split_once('/').and_then(|(id, _)| id.parse().ok());
+            id.is_some_and(|id| image.topics.by_id(id).is_none())
+        };
+        keys.filter(is_deleted).map(|key| record(TOPIC_RESTORES_RESOURCE, key, None))
+    }
+
+    fn key(topic_id: Uuid, partition: usize) -> String {
+        format!("{topic_id}/{}", partition / LOGS_PER_ENTRY)
     }
 }
 

@@ -25,6 +25,8 @@ const LISTS_MAX: usize = 100;
 pub struct TopicChoice {
     /// The topic as it was backed up.
     pub topic: TopicBackup,
+    /// The recovery point, if group offsets were retained when the topic was deleted after it.
+    pub offsets_retained_ms: Option<i64>,
     candidate: Candidate,
     /// The cluster's topic defaults as of its newest backup.
     defaults: BTreeMap<String, String>,
@@ -47,6 +49,7 @@ struct Candidate {
 pub(crate) struct Source<'a> {
     generation: u64,
     backup_ms: i64,
+    retains_offsets: bool,
     pub(crate) list: &'a ObjectRef,
 }
 
@@ -135,9 +138,19 @@ impl<'a> Search<'a> {
         let unread = Vec::new();
         let search =
             Self { catalog, name_or_id, id, generation, unread, read_count: 0, partial: None };
-        let deleted = search.deleted().map(|it| (it.generation, it.backup_ms, &it.topics));
-        let kept = catalog.generations.iter().map(|it| (it.generation, it.started_ms, &it.topics));
-        let source = |(generation, backup_ms, list)| Source { generation, backup_ms, list };
+        let deleted = search
+            .deleted()
+            .map(|it| (it.generation, it.backup_ms, it.retains_offsets, &it.topics));
+        let kept = catalog
+            .generations
+            .iter()
+            .map(|it| (it.generation, it.started_ms, it.retains_offsets, &it.topics));
+        let source = |(generation, backup_ms, retains_offsets, list)| Source {
+            generation,
+            backup_ms,
+            retains_offsets,
+            list,
+        };
         let mut unread: Vec<_> = deleted.chain(kept).map(source).collect();
         unread.retain(|it| generation.is_none_or(|wanted| it.generation == wanted));
         unread.sort_by_key(|it| it.generation);
@@ -185,7 +198,8 @@ impl<'a> Search<'a> {
         }
         let defaults = self.catalog.newest().map(|it| it.topic_defaults.clone());
         let defaults = defaults.unwrap_or_default();
-        Ok(Some(TopicChoice { topic, candidate, defaults, alternative }))
+        let offsets_retained_ms = source.retains_offsets.then_some(source.backup_ms);
+        Ok(Some(TopicChoice { topic, offsets_retained_ms, candidate, defaults, alternative }))
     }
 
     /// Also skips the earlier generations in which the same partitions were stale.

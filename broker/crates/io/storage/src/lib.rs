@@ -35,6 +35,8 @@ pub use self::log::{
     RepairError, RepairStep, ScannedDir, Scrubbed, SegmentInfo, SyncPlan, TimestampOffset,
 };
 pub use self::marker::Marker;
-pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};
+pub use self::producer::{
+    BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError, is_later_sequence,
+};
 pub use self::segment::{Boundary, FileRange};
 pub use self::slice::{SliceChunk, SliceIndex, SliceIndexError};

@@ -8,7 +8,7 @@ use barnabas_backup_core::{
     TopicBackup, TopicList, V2, generation_prefix, snapshot,
 };
 use barnabas_backup_store::BackupReader;
-use barnabas_metadata::{Image, LiveConfig};
+use barnabas_metadata::{Image, LiveConfig, Release};
 use barnabas_tiering::format;
 use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
 use barnabas_wire::Uuid;
@@ -45,6 +45,7 @@ pub(crate) async fn complete(
     let mut summary = GenerationSummary {
         topic_defaults: snapshot::topic_defaults(image, static_config.file()),
         secrets,
+        retains_offsets: image.cluster.brokers().all(|it| it.release() >= Some(Release::V0_6)),
         ..GenerationSummary::of(running, &content)
     };
     let existing = content.topics.iter().map(|topic| topic.id).collect();

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use barnabas_groups::{Coordinator, GroupProgress, GroupStats};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
+use barnabas_metadata::reserved::is_restore_resource;
 use barnabas_partitions::{PartitionKey, Partitions};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::{ErrorCode, Uuid};
@@ -69,8 +70,15 @@ impl GroupCoordinator {
         if !deleted.is_empty() {
             for shard in self.all() {
                 shard.run_internal(|core, now_ms, output| {
-                    core.topics_deleted(&deleted, output);
+                    core.topics_deleted(&deleted, now_ms, output);
                     core.share_topics_deleted(&deleted, now_ms, output);
+                });
+            }
+        }
+        if changes.configs.iter().any(|it| is_restore_resource(&it.name)) {
+            for shard in self.all() {
+                shard.run_internal(|core, now_ms, output| {
+                    core.restore_offsets(None, now_ms, output);
                 });
             }
         }

@@ -87,13 +87,40 @@ impl Replica {
     /// held back.
     pub fn produce_rejected(&self, batch: &BatchHeader, is_retriable: bool, clock: &dyn Clock) {
         self.counters.produce_failed();
-        if is_retriable && batch.has_producer() && self.known_producer(batch.producer_id).is_none()
-        {
+        if is_retriable && batch.has_producer() && !self.checks_sequence(batch.producer_id) {
             self.hold_successors(batch.into(), clock.monotonic_ms());
         }
     }
 
-    /// Returns the default if the replica has never rejected a first batch.
+    /// Whether the log accepts only the producer's next sequence.
+    #[must_use]
+    pub fn checks_sequence(&self, producer_id: i64) -> bool {
+        self.known_producer(producer_id).is_some() && !self.is_from_backup(producer_id)
+    }
+
+    /// Whether the producer has not written since a restore. All replicas of a log agree on this.
+    fn is_from_backup(&self, producer_id: i64) -> bool {
+        let end = self.with_rejections(|it| it.restored_end);
+        let last_offset = || Some(self.log.producer(producer_id)?.last_batch()?.last_offset);
+        end > 0 && last_offset().is_some_and(|offset| offset < end)
+    }
+
+    pub(super) fn set_restored_end(&self, offset: i64) {
+        self.first_batches.lock().unpoisoned().get_or_insert_default().restored_end = offset;
+    }
+
+    /// The checks that the log applies. The caller holds `appending`.
+    fn origin_of(&self, batches: &[EncodedBatch], origin: Origin) -> Origin {
+        let is_restored = |it: BatchHeader| {
+            it.has_producer() && !it.is_transactional() && self.is_from_backup(it.producer_id)
+        };
+        match (origin, batches) {
+            (Origin::Client, [batch]) if is_restored(batch.header()) => Origin::RestoredClient,
+            _ => origin,
+        }
+    }
+
+    /// Returns the default if the replica was not restored and has never rejected a first batch.
     fn with_rejections<T: Default>(&self, call: impl FnOnce(&mut FirstBatches) -> T) -> T {
         self.first_batches.lock().unpoisoned().as_deref_mut().map_or_default(call)
     }
@@ -184,7 +211,7 @@ impl Replica {
             return append();
         }
         let fields = ProducerFields::from(&header);
-        let is_unknown = || self.known_producer(fields.id).is_none();
+        let is_unknown = || !self.checks_sequence(fields.id);
         let was_rejected = self.with_rejections(|it| it.contains(fields.id));
         let is_held_back = was_rejected && {
             let leader_epoch = self.leading_epoch().map(|epoch| epoch.0);
@@ -357,10 +384,10 @@ impl Replica {
         let purpose = WritePurpose::of_appended(batches.iter().map(EncodedBatch::header));
         let dir = self.dir.load();
         dir.admit(bytes, purpose.max(self.purpose()))?;
-        let wall_ms = clock.wall_ms();
+        let (wall_ms, origin) = (clock.wall_ms(), self.origin_of(batches, source.origin));
         let appended = self
             .run_append(&dir, || {
-                self.log.append_as_leader(batches, leader_epoch.0, source.origin, wall_ms)
+                self.log.append_as_leader(batches, leader_epoch.0, origin, wall_ms)
             })
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;

@@ -2,11 +2,13 @@
 //!
 //! A log accepts any sequence from a producer that it does not know, because the producer's state
 //! may have expired. If the first batch is rejected, for example while the ISR is too small, a
-//! later one that is already in flight must not be appended before its retry.
+//! later one that is already in flight must not be appended before its retry. The same holds
+//! for a producer's first batch after a restore.
 
 use std::collections::BTreeMap;
 
 use barnabas_records::ProducerFields;
+use barnabas_storage::is_later_sequence;
 
 /// Maximum tracked producers per partition. The oldest rejection is evicted first.
 const PRODUCERS_MAX: usize = 1_000;
@@ -20,6 +22,8 @@ pub(super) struct FirstBatches {
     by_producer: BTreeMap<i64, Rejection>,
     /// The latest expiry of an evicted rejection with sequence 0.
     evicted_until_ms: Option<i64>,
+    /// The offsets below this one are from a backup.
+    pub(super) restored_end: i64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -85,24 +89,63 @@ impl FirstBatches {
             oldest.remove();
         }
         self.by_producer.get(&batch.id).is_some_and(|first| {
-            // Sequence numbers wrap from 2^31 - 1 to 0.
-            let distance = batch.base_sequence.wrapping_sub(first.sequence) & i32::MAX;
-            is_current(first) && first.epoch == batch.epoch && (1..i32::MAX / 2).contains(&distance)
+            is_current(first)
+                && first.epoch == batch.epoch
+                && is_later_sequence(first.sequence, batch.base_sequence)
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use barnabas_metadata::restore::RestoredLog;
     use barnabas_records::{BatchBuilder, BatchOptions};
     use barnabas_storage::SimDisk;
     use barnabas_wire::ErrorCode;
 
     use super::*;
-    use crate::fixture::{DIR_ID, KEY, apply, start};
+    use crate::fixture::{DIR_ID, KEY, apply, apply_records, start};
+    use crate::{Partitions, Replica};
 
     fn batch(id: i64, epoch: i16, base_sequence: i32) -> ProducerFields {
         ProducerFields { id, epoch, base_sequence }
+    }
+
+    fn send(
+        partitions: &Partitions,
+        replica: &Replica,
+        producer: ProducerFields,
+    ) -> Result<i64, ErrorCode> {
+        let mut builder = BatchBuilder::new(BatchOptions { producer, ..Default::default() });
+        builder.append(0, None, Some(b"value"));
+        let (records, clock) = (builder.build().to_bytes(), partitions.clock().as_ref());
+        let produced = replica.produce(&records, true, true, clock);
+        produced.map(|produced| produced.info.first_offset).map_err(|error| error.code())
+    }
+
+    #[tokio::test]
+    async fn sequence_skips_ahead_once_and_in_order_after_restore() {
+        const GAP: Result<i64, ErrorCode> = Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+        let partitions = start(&SimDisk::new(0), Vec::new());
+        partitions.set_started();
+        partitions.remove_strays().await;
+        let offsets = std::slice::from_ref(&(0..2));
+        let restored: Vec<_> = RestoredLog::records(KEY.topic, KEY.topic, 0, offsets).collect();
+        apply_records(&partitions, DIR_ID, &[1, 2], &restored).await;
+        let replica = partitions.get(&KEY).unwrap();
+        let produce = |id, epoch, sequence| send(&partitions, &replica, batch(id, epoch, sequence));
+        assert_eq!([produce(7, 0, 10), produce(8, 0, 10)], [Ok(0), Ok(1)], "the backup");
+
+        assert_eq!([produce(7, 0, 10), produce(7, 0, 3)], [Ok(0), GAP]);
+        replica.step_down();
+        assert_eq!(produce(7, 0, 50), Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        apply_records(&partitions, DIR_ID, &[1, 2], &restored).await;
+        assert_eq!(
+            [51, 50, 51, 50, 53].map(|it| produce(7, 0, it)),
+            [GAP, Ok(2), Ok(3), Ok(2), GAP]
+        );
+        assert_eq!([produce(8, 1, 4), produce(8, 2, 4)], [Ok(4), GAP]);
+        assert_eq!([produce(9, 0, 4), produce(9, 0, 6)], [Ok(5), GAP]);
     }
 
     #[test]
@@ -157,14 +200,8 @@ mod tests {
         partitions.set_started();
         partitions.remove_strays().await;
         apply(&partitions, DIR_ID, &[1, 2]).await;
-        let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
-        let produce = |sequence| {
-            let producer = batch(7, 0, sequence);
-            let mut builder = BatchBuilder::new(BatchOptions { producer, ..Default::default() });
-            builder.append(0, None, Some(b"value"));
-            let produced = replica.produce(&builder.build().to_bytes(), true, true, clock);
-            produced.map(|produced| produced.info.first_offset).map_err(|error| error.code())
-        };
+        let replica = partitions.get(&KEY).unwrap();
+        let produce = |sequence| send(&partitions, &replica, batch(7, 0, sequence));
         // The broker stops leading, and is elected again.
         replica.step_down();
         assert_eq!(produce(0), Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));

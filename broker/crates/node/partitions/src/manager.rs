@@ -433,6 +433,7 @@ impl Partitions {
                 is_unavailable: unavailable.is_some(),
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, key, resolver),
+                restored_end: resolver.restored_end(key),
                 is_active: resolver.is_active(self.node_id),
             }),
         }

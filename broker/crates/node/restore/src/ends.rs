@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_backup_core::TopicBackup;
+use barnabas_backup_core::Selection;
 use barnabas_groups::Decoded;
 use barnabas_records::{
     BatchBuilder, BatchHeader, BatchOptions, Batches, EncodedBatch, MAX_COMPACTED_BYTES,
@@ -20,7 +20,7 @@ const LEADER_EPOCH_VERSION: i16 = 3;
 /// Returns a new value for a key and value, or `None` to keep the record.
 type Rewrite = fn(&RestoredEnds, Bytes, &[u8]) -> Option<Bytes>;
 
-/// The end offsets of a partial backup. Empty for a complete one.
+/// The end offsets of a partial backup. Empty for a complete one that gets no deleted topic.
 #[derive(Debug, Default)]
 pub(crate) struct RestoredEnds {
     ids: BTreeMap<String, Uuid>,
@@ -29,9 +29,11 @@ pub(crate) struct RestoredEnds {
 
 impl RestoredEnds {
     /// Includes the current partitions, because stale offsets may be those of a recreated topic.
-    pub(crate) fn of(topics: &[TopicBackup]) -> Self {
+    pub(crate) fn of(Selection { summary, topics, .. }: &Selection) -> Self {
         let mut all = Self::default();
-        if topics.iter().any(|topic| topic.stale_partitions().next().is_some()) {
+        if topics.len() > summary.topic_count
+            || topics.iter().any(|topic| topic.stale_partitions().next().is_some())
+        {
             for topic in topics {
                 all.ids.insert(topic.name.clone(), topic.id);
                 let logs = topic.partitions.iter();

@@ -22,4 +22,4 @@ pub use context::{ControllerAccess, RestoreContext, SourceOptions};
 pub use error::RestoreError;
 pub use gate::{GateState, ListenerGate};
 pub use service::Restorer;
-pub use source::find_topic;
+pub use source::{find_topic, rewind_until_ms};

@@ -116,9 +116,8 @@ async fn read_backups(
         } else if let Some(pinned) = cluster.take() {
             match source::pinned_cluster(&context.bucket, &pinned, image).await {
                 Ok(backup) => {
-                    let topics = backup.topics;
-                    backups.ends = Arc::new(RestoredEnds::of(&topics));
-                    backups.topics.extend(topics.into_iter().map(|topic| (topic.id, topic)));
+                    backups.ends = Arc::new(RestoredEnds::of(&backup));
+                    backups.topics.extend(backup.topics.into_iter().map(|topic| (topic.id, topic)));
                 }
                 Err(error) => progress.fail(error),
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use barnabas_backup_core::{BackupKey, Selection, TopicBackup, rewind_links};
 use barnabas_backup_store::{BackupReader, TopicChoice};
 use barnabas_controller::{RestoredCluster, RestoredTopic};
+use barnabas_metadata::LiveConfig;
 use barnabas_metadata::group_hashing::MASKED;
 use barnabas_metadata::image::{Delta, Image};
 use barnabas_metadata::restore::{ClusterRestore, TopicRestore, legacy_placement_record};
@@ -14,6 +15,10 @@ use barnabas_tiered_storage::ClusterBucket;
 
 use crate::context::RestoreContext;
 use crate::error::RestoreError;
+
+/// A later restore from the same backup skips more producer ids, because the producers of an
+/// earlier attempt may still run.
+const PRODUCER_IDS_PER_MS: i64 = 1_000;
 
 /// The backup that a cluster is restored from.
 pub(crate) struct ClusterChoice {
@@ -36,6 +41,16 @@ pub async fn find_topic(
     let choice = own_backups(bucket).choose_topic(name_or_id, generation).await?;
     let topic = metadata_of(&choice.topic);
     Ok((choice, topic))
+}
+
+/// The wall time until which groups without an offset start at the first record of a deleted topic
+/// that is restored now. `None` if they get their own offsets, which are retained from
+/// `retained_ms` or later.
+#[must_use]
+pub fn rewind_until_ms(config: &LiveConfig, retained_ms: Option<i64>, now_ms: i64) -> Option<i64> {
+    let retention_ms = config.number("offsets.retention.minutes") * 60_000;
+    let are_retained = retained_ms.is_some_and(|ms| now_ms.saturating_sub(ms) < retention_ms);
+    (!are_retained).then(|| now_ms.saturating_add(retention_ms))
 }
 
 /// The segments of a single restored topic.
@@ -81,7 +96,8 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, R
     let pinned = ClusterRestore::of(&context.image.load()).map(|pinned| pinned.generation);
     let generation = pinned.or(context.source.generation);
     let selection = reader.select(generation, &context.source.selection).await?;
-    let retention_warning = selection.retention_warning(context.partitions.clock().wall_ms());
+    let now_ms = context.partitions.clock().wall_ms();
+    let retention_warning = selection.retention_warning(now_ms);
     let log_bytes = selection.log_bytes();
     let Selection { summary, topics, warning } = selection;
     let key = match context.source.key_file.clone() {
@@ -100,11 +116,24 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<ClusterChoice, R
     for record in &records {
         delta.replay(record).map_err(|_| RestoreError::Corrupt(summary.metadata.key.clone()))?;
     }
-    let image = delta.finish(image.provenance).0;
+    let mut image = delta.finish(image.provenance).0;
+    let skipped =
+        now_ms.saturating_sub(summary.started_ms).max(0).saturating_mul(PRODUCER_IDS_PER_MS);
+    let next_id = &mut image.producer_ids.next_producer_id;
+    *next_id = next_id.saturating_add(skipped);
     if key.is_none() && summary.secrets.is_some() {
         tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
     }
-    let topics = topics.iter().map(metadata_of).collect();
+    let mut topics: Vec<_> = topics.iter().map(metadata_of).collect();
+    let deleted = reader.catalog().await?.deleted_topics;
+    for topic in topics.iter_mut().filter(|it| image.topics.by_id(it.id).is_none()) {
+        let entry = deleted.iter().rfind(|it| it.id == topic.id && it.name == topic.name);
+        let until_ms = entry.and_then(|it| {
+            let retained_ms = it.retains_offsets.then_some(it.backup_ms);
+            rewind_until_ms(&context.static_config, retained_ms, now_ms)
+        });
+        topic.rewind_until_ms = until_ms.unwrap_or_default();
+    }
     let source = ClusterRestore {
         source_cluster_id: reader.cluster_id().to_owned(),
         generation: summary.generation,
@@ -131,6 +160,8 @@ fn metadata_of(topic: &TopicBackup) -> RestoredTopic {
         configs: topic.configs.clone(),
         replication_factor: i16::try_from(topic.replication_factor).unwrap_or(i16::MAX),
         leader_epochs: topic.partitions.iter().map(|partition| partition.leader_epoch).collect(),
+        offsets: topic.partitions.iter().map(|it| it.log_start_offset..it.end_offset).collect(),
+        rewind_until_ms: 0,
         copy_ends: (topic.partitions.iter().any(|it| it.has_foreign_producers))
             .then(|| topic.partitions.iter().map(|it| it.end_offset).collect()),
     }

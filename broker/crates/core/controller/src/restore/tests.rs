@@ -3,11 +3,11 @@ use barnabas_metadata::level_record;
 use barnabas_metadata::link::{CutoverKind, DesiredState, LinkStep, TopicAccess, TopicStep};
 use barnabas_metadata::record::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, EntityData,
-    ProducerIdsRecord, UserScramCredentialRecord,
+    ProducerIdsRecord, RemoveTopicRecord, UserScramCredentialRecord,
 };
 use barnabas_metadata::reserved::is_restore_resource;
 use barnabas_metadata::restore::{
-    HOLD_CONFIG, SOURCE_CONFIG, has_legacy_placement, legacy_placement_record,
+    HOLD_CONFIG, RestoredLog, SOURCE_CONFIG, has_legacy_placement, legacy_placement_record,
     offset_retention_start_ms,
 };
 use barnabas_metadata::tenant::Tenant;
@@ -33,6 +33,8 @@ fn saved_topic(partitions: usize) -> RestoredTopic {
         configs: configs.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         replication_factor: 3,
         leader_epochs: vec![5; partitions],
+        offsets: (0..).take(partitions).map(|number| number..number + 3).collect(),
+        rewind_until_ms: 9,
         copy_ends: None,
     }
 }
@@ -199,6 +201,8 @@ fn restores_metadata_in_bounded_batches() {
     assert_eq!(ClusterRestore::of(state), Some(backup(1).source));
     assert_eq!(restore_warning(state), Some("lacks topics"));
     assert_eq!(state.topics.by_id(TOPIC_ID).unwrap().partitions.len(), 10_050);
+    let offsets = [10_049, 10_050].map(|it| Some(RestoredLog::of(state, TOPIC_ID, it)?.offsets));
+    assert_eq!(offsets, [Some(10_049..10_052), None]);
     assert_eq!(cluster.partition("t").replicas.len(), 2);
     assert_eq!(state.configs.get(&ConfigResource::topic("t")).unwrap().len(), 1);
     let defaults = ConfigResource::default_broker();
@@ -312,6 +316,10 @@ fn restores_single_topic_with_new_id() {
     assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::NONE);
     let next = send(&mut cluster, request("u")).unwrap().unwrap();
     assert_eq!(TopicRestore::all(cluster.controller.state()), [(next, source)].into());
+    let log = RestoredLog { source_topic_id: TOPIC_ID, offsets: 0..3, rewind_until_ms: 9 };
+    assert_eq!(RestoredLog::of(cluster.controller.state(), id, 0), Some(log));
+    let deleted = cluster.controller.preview(&[RemoveTopicRecord { topic_id: id }.into()]).unwrap();
+    assert_eq!(RestoredLog::removals(&deleted).count(), 1);
 }
 
 #[test]
@@ -381,7 +389,7 @@ fn stores_progress_under_numeric_names() {
     assert!(has_legacy_placement(state));
     let stored = state.configs.iter().filter(|(it, _)| is_restore_resource(&it.name));
     let names: Vec<bool> = stored.map(|(it, _)| it.name.parse::<i32>().is_ok()).collect();
-    assert_eq!(names, [true; 3]);
+    assert_eq!(names, [true; 4]);
 }
 
 fn restore_with_link(old: &Cluster, topic: &str) -> Cluster {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_metadata::image::{ConfigResourceType, LeaderRecoveryState, NO_LEADER, is_internal};
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
-use barnabas_metadata::restore::{LEADER_EPOCH_GAP, TopicRestore};
+use barnabas_metadata::restore::{LEADER_EPOCH_GAP, RestoredLog, TopicRestore};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::{RestoredCluster, RestoredTopic, links};
@@ -15,6 +15,8 @@ use crate::{ApiError, Controller, RECORDS_PER_OPERATION_MAX};
 
 /// Maximum single-topic restores in progress.
 const TOPIC_RESTORES_MAX: usize = 100;
+/// The entries of deleted topics that a restore removes: more than it can add.
+const REMOVALS_MAX: usize = 100;
 
 impl Controller {
     /// The next batch of the topics and partitions that do not exist yet.
@@ -78,6 +80,7 @@ impl Controller {
         }
         let id = self.new_topic_id();
         let mut records: Vec<_> = finished.into_iter().map(TopicRestore::removal).collect();
+        records.extend(RestoredLog::removals(&self.state).take(REMOVALS_MAX));
         records.push(source.record(id));
         records.extend(topic_records(topic, id));
         let (last_epoch, seal) = links::seal_of_copy(&self.state, topic, id);
@@ -137,7 +140,8 @@ fn topic_records(topic: &RestoredTopic, topic_id: Uuid) -> Vec<MetadataRecord> {
         })
     });
     let created = MetadataRecord::Topic(TopicRecord { name: topic.name.clone(), topic_id });
-    std::iter::once(created).chain(configs).collect()
+    let logs = RestoredLog::records(topic_id, topic.id, topic.rewind_until_ms, &topic.offsets);
+    std::iter::once(created).chain(configs).chain(logs).collect()
 }
 
 /// Replication throttles refer to the old placement.

@@ -187,6 +187,8 @@ fn checks_restored_topic() {
             configs: Default::default(),
             replication_factor: 1,
             leader_epochs: vec![0],
+            offsets: Vec::new(),
+            rewind_until_ms: 0,
             copy_ends: None,
         };
         let request = RestoreRequest::Topic { topic, generation: 1, validate_only: false };

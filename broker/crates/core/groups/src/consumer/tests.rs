@@ -48,7 +48,11 @@ fn describe(fixture: &Fixture) -> DescribedGroup {
 /// Asserts that replaying the log reproduces the in-memory state.
 fn assert_replay_matches(fixture: &Fixture) {
     let mut replayed = fixture.replayed();
-    replayed.set_cluster(Arc::new(Topics { version: 1, topics: vec![("t", 4), ("u", 2)] }));
+    replayed.set_cluster(Arc::new(Topics {
+        version: 1,
+        topics: vec![("t", 4), ("u", 2)],
+        restored: None,
+    }));
     let replayed =
         replayed.describe_consumer_group(GROUP).expect("replay should restore the group");
     let live = describe(fixture);

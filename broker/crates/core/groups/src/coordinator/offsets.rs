@@ -4,6 +4,7 @@ mod commit;
 mod delete;
 mod expiry;
 mod fetch;
+mod retained;
 #[cfg(test)]
 mod tests;
 mod transactional;

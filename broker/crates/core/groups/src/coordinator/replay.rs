@@ -60,6 +60,10 @@ impl Coordinator {
             Decoded::Offset { group, topic, partition, committed: None } => {
                 self.offsets.remove(group, topic, *partition);
             }
+            Decoded::Retained { key, committed: Some(committed) } => {
+                self.retained.insert(key.clone(), committed.clone());
+            }
+            Decoded::Retained { key, committed: None } => drop(self.retained.remove(key)),
             Decoded::Group { group, metadata: Some(metadata) } => {
                 let loaded = classic::Group::from_metadata(group, metadata);
                 self.groups.insert(group.clone(), Group::Classic(loaded));

@@ -12,6 +12,17 @@ pub(super) struct OffsetCommitKey {
     pub partition: i32,
 }
 
+/// The key of an offset in a deleted topic.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Message)]
+#[message(versions = "0")]
+pub struct RetainedKey {
+    pub group: String,
+    pub topic: String,
+    /// The id of the deleted topic.
+    pub topic_id: Uuid,
+    pub partition: i32,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0-4", flexible = "4+")]
 pub struct OffsetCommitValue {

@@ -162,7 +162,7 @@ impl Log {
         let producers = self.producers.lock().unpoisoned();
         for batch in batches {
             let header = &batch.header;
-            let checked = origin == Origin::Client && !is_seeded(Bug::IgnoreDuplicates);
+            let checked = origin.is_client() && !is_seeded(Bug::IgnoreDuplicates);
             if checked && header.has_producer() {
                 let producer = producers.get(header.producer_id);
                 if let Some(duplicate) = producer.and_then(|entry| entry.find_duplicate(header)) {

@@ -12,6 +12,9 @@ use super::transaction::CompletedTxn;
 pub enum Origin {
     /// A producer: epochs and sequences are checked.
     Client,
+    /// A producer whose last batch is from a backup. The batches that it sent after that backup are
+    /// lost, so its sequence may skip ahead.
+    RestoredClient,
     /// A coordinator of this broker (groups, transactions, markers): epochs are checked.
     Coordinator,
     /// A marker with a bumped producer epoch (KIP-890), which must exceed the epoch of the records.
@@ -20,6 +23,12 @@ pub enum Origin {
     Raft,
     /// Replication from the leader: updates state without validation.
     Replication,
+}
+
+impl Origin {
+    pub(crate) fn is_client(self) -> bool {
+        matches!(self, Self::Client | Self::RestoredClient)
+    }
 }
 
 /// A parsed transaction marker.
@@ -48,7 +57,7 @@ impl ProducerAppend {
     pub(crate) fn add_batch(&mut self, header: &BatchHeader) -> Result<(), ProducerError> {
         self.check_epoch(header.producer_epoch, header.base_offset)?;
         let unchecked = is_seeded(Bug::IgnoreSequences) || is_seeded(Bug::IgnoreDuplicates);
-        if self.origin == Origin::Client && !unchecked {
+        if self.origin.is_client() && !unchecked {
             self.check_sequence(header)?;
         }
         self.updated.add_batch(header.producer_epoch, BatchMeta::from_header(header));
@@ -135,12 +144,20 @@ impl ProducerAppend {
         } else {
             self.updated.producer_epoch < 0
         };
-        if unknown || follows(last, sequence) {
+        let skips = self.origin == Origin::RestoredClient
+            && (!same_epoch || is_later_sequence(last, sequence));
+        if unknown || skips || follows(last, sequence) {
             return Ok(());
         }
         let producer_id = header.producer_id;
         Err(ProducerError::OutOfOrderSequence { producer_id, sequence, last })
     }
+}
+
+/// Whether sequence `next` is later than `last`, also across the wrap.
+#[must_use]
+pub fn is_later_sequence(last: i32, next: i32) -> bool {
+    (1..i32::MAX / 2).contains(&(next.wrapping_sub(last) & i32::MAX))
 }
 
 /// Sequences wrap from 2^31 - 1 to 0.

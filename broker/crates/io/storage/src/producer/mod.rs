@@ -7,8 +7,8 @@ mod snapshot;
 mod state;
 mod transaction;
 
-pub use self::append::Origin;
 pub(crate) use self::append::{Marker, ProducerAppend};
+pub use self::append::{Origin, is_later_sequence};
 pub use self::entry::{BatchMeta, ProducerEntry};
 pub use self::error::ProducerError;
 pub(crate) use self::snapshot::{SNAPSHOT_BYTES_MAX, SnapshotError, decode, encode};

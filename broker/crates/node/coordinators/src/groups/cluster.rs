@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, GROUPS_MAX, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
-use barnabas_metadata::restore::offset_retention_start_ms;
+use barnabas_metadata::restore::{RestoredLog, offset_retention_start_ms};
 use barnabas_metadata::usage::{Meter, Occupancy};
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::UsageLimits;
@@ -148,6 +148,15 @@ impl Cluster for View {
 
     fn offset_retention_start_ms(&self) -> i64 {
         offset_retention_start_ms(&self.image)
+    }
+
+    fn has_backups(&self) -> bool {
+        !self.config.text("barnabas.bucket.url").is_empty()
+    }
+
+    fn restored_from(&self, topic: Uuid, partition: i32) -> Option<(Uuid, i64)> {
+        RestoredLog::of(&self.image, topic, partition)
+            .map(|it| (it.source_topic_id, it.offsets.end))
     }
 
     fn admits_group(&self, group: &str, total: usize, count: &dyn Fn(&str) -> usize) -> bool {

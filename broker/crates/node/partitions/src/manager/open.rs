@@ -43,6 +43,7 @@ pub(super) struct Opening {
     pub(super) directory: Option<Uuid>,
     pub(super) image: Arc<PartitionImage>,
     pub(super) settings: Arc<Settings>,
+    pub(super) restored_end: Option<i64>,
     /// The metadata marks the log in that directory as unavailable.
     pub(super) is_unavailable: bool,
     /// This broker is unfenced and not shutting down.
@@ -200,7 +201,7 @@ impl Partitions {
     fn on_opened(self: &Arc<Self>, opening: Opening, dir: Arc<LogDir>, log: Log) {
         let counters = self.metrics.topics.topic(&opening.topic);
         let partition = opening.partition();
-        let Opening { key, image, settings, directory, is_unavailable, .. } = opening;
+        let Opening { key, image, settings, directory, is_unavailable, restored_end, .. } = opening;
         let bounds = LogBounds {
             start_offset: log.local_start_offset(),
             end_offset: log.end_offset(),
@@ -209,6 +210,9 @@ impl Partitions {
         let core = Partition::new(self.replication, bounds, settings.min_insync_replicas);
         let chosen_dir = Arc::clone(&dir);
         let replica = Arc::new(Replica::new(key, dir, log, core, settings, counters));
+        if let Some(offset) = restored_end {
+            replica.set_restored_end(offset);
+        }
         replica.apply_metadata(&role_of(&image), self.clock.monotonic_ms());
         self.replicas.insert(&replica);
         self.damage.watch(&replica);

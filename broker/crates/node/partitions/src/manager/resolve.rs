@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_metadata::image::{ConfigResource, is_always_durable};
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
-use barnabas_metadata::restore::suspends_retention;
+use barnabas_metadata::restore::{RestoredLog, suspends_retention};
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_runtime::machine;
 
@@ -25,6 +25,11 @@ impl<'a> Resolver<'a> {
     /// Whether a broker is registered, unfenced and not shutting down.
     pub(super) fn is_active(&self, broker: i32) -> bool {
         self.image.cluster.broker(broker).is_some_and(|broker| broker.is_active())
+    }
+
+    /// The end offset of the backup that the partition was restored from.
+    pub(super) fn restored_end(&self, key: PartitionKey) -> Option<i64> {
+        RestoredLog::of(self.image, key.topic, key.partition).map(|it| it.offsets.end)
     }
 
     /// Also `None` for a partition that was added after its topic was released.

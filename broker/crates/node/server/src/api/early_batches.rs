@@ -12,6 +12,7 @@ use std::sync::{Mutex, OnceLock};
 
 use barnabas_records::BatchHeader;
 use barnabas_runtime::Unpoisoned;
+use barnabas_storage::is_later_sequence;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::produce::PartitionProduceData;
 
@@ -45,8 +46,7 @@ struct Rejection {
 
 impl Rejection {
     fn precedes(&self, sequence: i32) -> bool {
-        // Sequence numbers wrap from 2^31 - 1 to 0.
-        (1..i32::MAX / 2).contains(&(sequence.wrapping_sub(self.sequence) & i32::MAX))
+        is_later_sequence(self.sequence, sequence)
     }
 }
 

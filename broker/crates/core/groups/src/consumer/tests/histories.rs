@@ -53,7 +53,7 @@ impl Simulation {
 
     fn publish(&mut self) {
         let (version, topics) = (i64::from(self.partitions), vec![("t", self.partitions)]);
-        self.fixture.coordinator.set_cluster(Arc::new(Topics { version, topics }));
+        self.fixture.coordinator.set_cluster(Arc::new(Topics { version, topics, restored: None }));
     }
 
     fn apply(&mut self, event: Event) {

@@ -1,14 +1,11 @@
-//! OffsetDelete, and offset removal on topic deletion.
+//! OffsetDelete.
 
-use std::collections::BTreeMap;
-
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteResponse, OffsetDeleteResponsePartition,
     OffsetDeleteResponseTopic,
 };
-use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
@@ -42,20 +39,6 @@ impl Coordinator {
             response.topics.push(topic_response);
         }
         response
-    }
-
-    /// Deletes the offsets of deleted topics, but not of recreated topics with the same name.
-    pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, output: &mut GroupOutput) {
-        let is_deleted = |name: &str, _: i32, committed: &CommittedOffset| {
-            if committed.topic_id == Uuid::ZERO {
-                return topics.values().any(|deleted| deleted == name);
-            }
-            topics.contains_key(&committed.topic_id)
-        };
-        for group in self.offsets().groups_with_offsets() {
-            let tombstones = self.offsets_mut().remove_where(&group, is_deleted);
-            output.records.extend(tombstones.unwrap_or_default());
-        }
     }
 
     fn delete_offset(

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::Cluster;
-use crate::committed_offset::{CommittedOffset, OffsetOrigin};
+use crate::committed_offset::{CommittedOffset, Expiry, OffsetOrigin};
 use crate::coordinator::Coordinator;
 use crate::offsets::Offsets;
 use crate::output::GroupOutput;
@@ -16,6 +16,10 @@ impl Coordinator {
         let retention_ms = self.config().offsets_retention_ms;
         let wall_ms = now_ms + self.config().wall_ahead_ms;
         let start_ms = self.cluster.offset_retention_start_ms();
+        self.restore_offsets(None, now_ms, output);
+        self.drop_retained(output, |it| {
+            Expiry::SinceCommit.has_expired(it, retention_ms, start_ms, wall_ms)
+        });
         for name in self.group_names() {
             let Some(group) = self.groups.get(&name) else { continue };
             let (offsets, cluster) = (&mut self.offsets, &*self.cluster);

@@ -208,7 +208,7 @@ fn topic_deletion_removes_offsets() {
     fixture.commit("", -1, 5);
     let mut output = GroupOutput::default();
     let deleted = |id: u8| BTreeMap::from([(Uuid([id; 16]), "t".to_owned())]);
-    fixture.coordinator.topics_deleted(&deleted(1), &mut output);
+    fixture.coordinator.topics_deleted(&deleted(1), 0, &mut output);
     fixture.collect_output(output);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
     assert_eq!(offset_of(&fixture.replayed(), "t"), -1);
@@ -218,7 +218,7 @@ fn topic_deletion_removes_offsets() {
     assert_eq!(fixture.send_commit(&request, 9), ErrorCode::NONE);
     for (id, expected) in [(1, 7), (2, -1)] {
         let mut output = GroupOutput::default();
-        fixture.coordinator.topics_deleted(&deleted(id), &mut output);
+        fixture.coordinator.topics_deleted(&deleted(id), 0, &mut output);
         fixture.collect_output(output);
         assert_eq!(offset_of(&fixture.coordinator, "t"), expected);
     }

@@ -340,7 +340,7 @@ impl<'a> Appends<'a> {
             self.ctx.early_batches().rejected(requested, &data, self.ctx.received_ms);
             return failed(index, code);
         };
-        let is_known = |producer_id| replica.log.producer(producer_id).is_some();
+        let is_known = |producer_id| replica.checks_sequence(producer_id);
         if self.ctx.early_batches().holds_back(requested, &data, is_known) {
             let leads = replica.leading_epoch().is_some();
             return failed(index, if leads { RETRY } else { ErrorCode::NOT_LEADER_OR_FOLLOWER });

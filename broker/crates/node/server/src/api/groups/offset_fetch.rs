@@ -5,6 +5,7 @@ use std::sync::Arc;
 use barnabas_coordinators::GroupShard;
 use barnabas_groups::{Coordinator, GroupError, GroupOffsets};
 use barnabas_metadata::Image;
+use barnabas_metadata::restore::RestoredLog;
 use barnabas_wire::api::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
     OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
@@ -81,7 +82,12 @@ async fn fetch_topics(
     let shard = group::shard(cluster, coordinators, ctx, Operation::Describe, &group)?;
     let (member_id, epoch) = (requested.member_id.as_deref(), requested.member_epoch);
     shard.peek(|core| core.check_fetch(&group, member_id, epoch))?.map_err(GroupError::code)?;
-    let image = cluster.image.load_full();
+    let (image, applied) = (cluster.image.load_full(), coordinators.groups.image());
+    if shard.peek(|core| core.awaits_offsets(&group))? {
+        shard
+            .write(|core, now_ms, output| core.restore_offsets(Some(&group), now_ms, output))
+            .await?;
+    }
     let Some(topics) = requested.topics else {
         let all = |offsets: &GroupOffsets<'_>| offsets.fetch_all(|name| id_of(&image, name));
         let mut all = read(&shard, &group, require_stable, all).await?;
@@ -101,10 +107,37 @@ async fn fetch_topics(
             Err(error) => rejections.push(reject(topic, error)),
         }
     }
+    let is_restored =
+        |it: &OffsetFetchRequestTopics| RestoredLog::of(&image, it.topic_id, 0).is_some();
+    if accepted.iter().any(|it| applied.topics.by_id(it.topic_id).is_none() && is_restored(it)) {
+        return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+    }
     let of = |offsets: &GroupOffsets<'_>| offsets.fetch(&accepted);
     let mut found = read(&shard, &group, require_stable, of).await?;
+    let lacks_offset = |it: &OffsetFetchResponseTopics| it.partitions.iter().any(is_missing);
+    if found.iter().any(lacks_offset) && accepted.iter().any(is_restored) {
+        // The restored offsets may still be above the high watermark.
+        found = read(&shard, &group, true, of).await?;
+        rewind(&image, &mut found, ctx.node().clock.wall_ms());
+    }
     found.extend(rejections);
     Ok(found)
+}
+
+fn is_missing(partition: &OffsetFetchResponsePartitions) -> bool {
+    partition.committed_offset < 0 && partition.error_code.is_none()
+}
+
+/// Starts a group at the first record of restored topics whose offsets were not retained.
+fn rewind(image: &Image, topics: &mut [OffsetFetchResponseTopics], now_ms: i64) {
+    for topic in topics {
+        for partition in topic.partitions.iter_mut().filter(|it| is_missing(it)) {
+            let log = RestoredLog::of(image, topic.topic_id, partition.partition_index);
+            if let Some(log) = log.filter(|it| now_ms < it.rewind_until_ms) {
+                partition.committed_offset = log.offsets.start;
+            }
+        }
+    }
 }
 
 /// With `require_stable`, reads the latest offsets and waits for them to be replicated. Otherwise

@@ -2,7 +2,7 @@
 
 use barnabas_controller::{ApiError, RestoreRequest};
 use barnabas_metadata::{EXTENSIONS_FEATURE, EXTENSIONS_LEVEL};
-use barnabas_restore::find_topic;
+use barnabas_restore::{find_topic, rewind_until_ms};
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -70,7 +70,20 @@ async fn restore(
             None => topic.configs.remove(&config.name),
         };
     }
-    let mut notes = choice.notes(&topic.configs, ctx.node().clock.wall_ms());
+    let (config, now_ms) = (&ctx.node().cluster.static_config, ctx.node().clock.wall_ms());
+    let mut notes = choice.notes(&topic.configs, now_ms);
+    notes.push(if topic.name != choice.topic.name {
+        "groups get no offsets, because the topic has another name".to_owned()
+    } else if let Some(until_ms) = rewind_until_ms(config, choice.offsets_retained_ms, now_ms) {
+        topic.rewind_until_ms = until_ms;
+        let hours = (until_ms - now_ms).unsigned_abs().div_ceil(3_600_000);
+        format!(
+            "this backup is too old for all group offsets to return: for {hours} h, groups \
+             without an offset start at the first record"
+        )
+    } else {
+        "consumer groups get their offsets back, capped at the restored end".to_owned()
+    });
     if topic.copy_ends.is_some()
         && ctx.node().cluster.image.load().extensions_level() < EXTENSIONS_LEVEL
     {

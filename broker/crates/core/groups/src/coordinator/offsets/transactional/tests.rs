@@ -105,7 +105,7 @@ fn deleted_pending_offset_stays_deleted_after_commit_and_reload() {
         },
         |coordinator, output| coordinator.delete_group(GROUP, output).unwrap(),
         |coordinator, output| {
-            coordinator.topics_deleted(&[(Uuid([7; 16]), "t".into())].into(), output);
+            coordinator.topics_deleted(&[(Uuid([7; 16]), "t".into())].into(), 0, output);
         },
     ];
     for (number, delete) in deletions.into_iter().enumerate() {
