@@ -72,6 +72,8 @@ fn groups_and_producers_continue_in_restored_cluster() {
     let readers = [("halfway", "t"), ("late", "t"), ("other", "deleted"), ("any", "older")];
     assert_eq!(readers.map(|(group, topic)| unread(&new, group, topic)), [2..4, 1..4, 2..4, 0..4]);
     assert_eq!(unread(&new, "new", "deleted"), 4..4);
+    new.leader("older").delete_records("older", 1);
+    assert_eq!(unread(&new, "any", "older"), 1..4);
 
     // The next leader gets the first batch of producer 1, and a retry of producer 2.
     assert_eq!([send(&new, 2, 1), send(&new, 2, 3)], [Ok(4), GAP]);

@@ -8,7 +8,7 @@ mod ends;
 mod group;
 mod requests;
 
-pub(crate) use ends::ends;
+pub(crate) use ends::{ends, starts};
 pub(crate) use group::{delete, initialize_group};
 pub(crate) use requests::{StateSummary, summaries, summaries_of};
 

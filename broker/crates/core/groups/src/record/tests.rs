@@ -136,7 +136,7 @@ fn reads_and_writes_every_kafka_record() {
         Decoded::Consumer { group: id, record } => consumer(&id, &record),
         Decoded::Share { group: id, record } => share(&id, &record),
         Decoded::Streams { group: id, record } => streams(&id, &record),
-        Decoded::Unknown { .. } => panic!("skipped the record with key {key}"),
+        Decoded::Retained { .. } | Decoded::Unknown { .. } => panic!("misread the key {key}"),
     };
     for line in include_str!("kafka.txt").lines() {
         let words: Vec<&str> = line.split(' ').collect();

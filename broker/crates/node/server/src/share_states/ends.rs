@@ -1,4 +1,4 @@
-//! Queries leaders for end offsets, to compute share group lag (`NetworkPartitionMetadataClient`).
+//! Queries leaders for the start and end offsets of their logs (`NetworkPartitionMetadataClient`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,11 +20,22 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The timestamp that selects the latest offset.
 const LATEST: i64 = -1;
+/// The timestamp that selects the log start offset.
+const EARLIEST: i64 = -2;
 /// The replica id of consumers.
 const CONSUMER: i32 = -1;
 
 /// Returns the end offset or an error for each partition.
 pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
+    offsets_at(node, partitions, LATEST).await
+}
+
+/// Returns the log start offset or an error for each partition.
+pub(crate) async fn starts(node: &Node, partitions: &Partitions) -> Results<i64> {
+    offsets_at(node, partitions, EARLIEST).await
+}
+
+async fn offsets_at(node: &Node, partitions: &Partitions, timestamp: i64) -> Results<i64> {
     let image = node.cluster.image.load_full();
     let mut results = Results::new();
     let mut by_leader = BTreeMap::<i32, Vec<ListOffsetsTopic>>::new();
@@ -38,7 +49,7 @@ pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
                     ListOffsetsPartition {
                         partition_index: *partition_id,
                         current_leader_epoch: -1,
-                        timestamp: LATEST,
+                        timestamp,
                     },
                 );
             }
@@ -82,7 +93,7 @@ async fn list_offsets(
         .await;
     response
         .inspect_err(|error| {
-            tracing::debug!(broker = leader, %error, "failed to list a leader's end offsets");
+            tracing::debug!(broker = leader, %error, "failed to list a leader's offsets");
         })
         .ok()
 }

@@ -1,5 +1,6 @@
 //! OffsetFetch.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_coordinators::GroupShard;
@@ -17,7 +18,8 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::queries::{SeenPartitions, add_topics, respond_to_each};
-use crate::node::{ClusterState, Coordinators};
+use crate::node::{ClusterState, Coordinators, Node};
+use crate::share_states;
 
 /// From this version on, requests carry multiple groups (KIP-709).
 const GROUPS_SINCE: i16 = 8;
@@ -118,7 +120,7 @@ async fn fetch_topics(
     if found.iter().any(lacks_offset) && accepted.iter().any(is_restored) {
         // The restored offsets may still be above the high watermark.
         found = read(&shard, &group, true, of).await?;
-        rewind(&image, &mut found, ctx.node().clock.wall_ms());
+        Box::pin(rewind(ctx.node(), &image, &mut found)).await;
     }
     found.extend(rejections);
     Ok(found)
@@ -129,13 +131,22 @@ fn is_missing(partition: &OffsetFetchResponsePartitions) -> bool {
 }
 
 /// Starts a group at the first record of restored topics whose offsets were not retained.
-fn rewind(image: &Image, topics: &mut [OffsetFetchResponseTopics], now_ms: i64) {
+async fn rewind(node: &Node, image: &Image, topics: &mut [OffsetFetchResponseTopics]) {
+    let (now_ms, mut rewound) = (node.clock.wall_ms(), BTreeMap::new());
     for topic in topics {
         for partition in topic.partitions.iter_mut().filter(|it| is_missing(it)) {
             let log = RestoredLog::of(image, topic.topic_id, partition.partition_index);
             if let Some(log) = log.filter(|it| now_ms < it.rewind_until_ms) {
                 partition.committed_offset = log.offsets.start;
+                rewound.insert((topic.topic_id, partition.partition_index), partition);
             }
+        }
+    }
+    // At an offset that retention has deleted, a consumer would jump to the end.
+    let partitions = share_states::by_topic(rewound.keys().copied());
+    for (key, start) in share_states::starts(node, &partitions).await {
+        if let Some((partition, start)) = rewound.get_mut(&key).zip(start.ok()) {
+            partition.committed_offset = partition.committed_offset.max(start);
         }
     }
 }
