@@ -56,8 +56,8 @@ impl Coordinator {
         !self.returning(Some(group)).is_empty()
     }
 
-    /// Gives one group, or all, their offsets in restored topics, up to the restored ends. An offset
-    /// that was committed since the restore stays.
+    /// Gives one group, or all, their offsets in restored topics, up to the restored ends. An
+    /// offset that was committed since the restore stays.
     pub fn restore_offsets(&mut self, group: Option<&str>, now_ms: i64, output: &mut GroupOutput) {
         for (key, committed) in self.returning(group) {
             let RetainedKey { group, topic, partition, .. } = &key;
