@@ -99,8 +99,8 @@ pub struct KafkaClusterLinkSpec {
     )]
     pub exclude_topics: Vec<String>,
 
-    /// The groups whose offsets in the link's topics are copied, usually `*`, which matches any
-    /// characters. Those that read these topics must be empty for a promotion. Defaults to none.
+    /// The groups whose offsets in the link's topics are copied. `*` matches any characters.
+    /// Those that read these topics must be empty for a promotion. Defaults to all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 1000),
@@ -148,7 +148,8 @@ pub struct KafkaClusterLinkSpec {
 
     /// Config changes of the source that may be copied although they keep less data, as
     /// `TOPIC:KEY=VALUE`. `*` in the topic matches any characters. `TOPIC:compaction=verified`
-    /// accepts a first copy that reports `CompactionMissed`.
+    /// accepts a first copy that reports `CompactionMissed`. `GROUP:position=lost` accepts a
+    /// promotion after which a group may miss unread records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1000), inner(length(min = 1, max = 400), regex(pattern = APPROVAL)))]
     pub approvals: Vec<String>,

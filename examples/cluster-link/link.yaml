@@ -9,7 +9,6 @@ spec:
       ca: {secretName: old-cluster}
     authentication: {type: scram-sha-512, secretName: old-cluster}
   topics: ['shop.*']
-  groups: ['shop.*']
   # Kafka Streams deletes these records once it has processed them.
   followLogStart: ['*-repartition']
   state: Mirroring

@@ -55,7 +55,7 @@ spec:
             description: The desired state of a cluster link.
             properties:
               approvals:
-                description: Config changes of the source that may be copied although they keep less data, as `TOPIC:KEY=VALUE`. `*` in the topic matches any characters. `TOPIC:compaction=verified` accepts a first copy that reports `CompactionMissed`.
+                description: Config changes of the source that may be copied although they keep less data, as `TOPIC:KEY=VALUE`. `*` in the topic matches any characters. `TOPIC:compaction=verified` accepts a first copy that reports `CompactionMissed`. `GROUP:position=lost` accepts a promotion after which a group may miss unread records.
                 items:
                   maxLength: 400
                   minLength: 1
@@ -113,7 +113,7 @@ spec:
                 maxItems: 1000
                 type: array
               groups:
-                description: The groups whose offsets in the link's topics are copied, usually `*`, which matches any characters. Those that read these topics must be empty for a promotion. Defaults to none.
+                description: The groups whose offsets in the link's topics are copied. `*` matches any characters. Those that read these topics must be empty for a promotion. Defaults to all.
                 items:
                   maxLength: 255
                   minLength: 1
@@ -532,7 +532,7 @@ spec:
                 format: int32
                 type: integer
               warnings:
-                description: What a cut-over leaves behind without waiting for it, such as groups that read the link's topics and are not selected. Up to five entries of each reason.
+                description: What a cut-over leaves behind, such as groups that read the link's topics and are not selected. Up to five entries of each reason.
                 items:
                   description: A problem or a warning of a link, or a blocker of its promotion.
                   properties:

@@ -21,15 +21,15 @@ pub(crate) async fn compare_link(
     allows_shorter_retention: bool,
 ) -> Result<Report> {
     let filter = |it: Selection| NameFilter { include: it.include, exclude: it.exclude };
-    let definition = &status.link.definition;
+    let definition = status.link.definition.clone().with_explicit_groups();
     let is_cut_over = status.link.phase != LinkPhase::Mirroring;
     let verification = Verification {
         clusters,
         kind: if is_cut_over { CopyKind::FinishedLink } else { CopyKind::Link },
         link: Some(status),
-        topics: filter(definition.topics.clone()),
+        topics: filter(definition.topics),
         // After the cut-over, groups advance on their own.
-        groups: filter(if is_cut_over { Selection::default() } else { definition.groups.clone() }),
+        groups: filter(if is_cut_over { Selection::default() } else { definition.groups }),
         wait,
         allows_shorter_retention,
     };

@@ -53,8 +53,8 @@ pub struct KafkaClusterLinkStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blockers: Vec<LinkProblem>,
 
-    /// What a cut-over leaves behind without waiting for it, such as groups that read the link's
-    /// topics and are not selected. Up to five entries of each reason.
+    /// What a cut-over leaves behind, such as groups that read the link's topics and are not
+    /// selected. Up to five entries of each reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<LinkProblem>,
 

@@ -45,7 +45,7 @@ fn migrate(source: &Cluster, target: &Target) -> Result<()> {
     let import =
         format!("import-kafka --dry-run --source-bootstrap {}", source.bootstrap().join(","));
     ensure!(target.cli(&import)?.contains(TOPIC), "import-kafka does not find {TOPIC}");
-    let selection = ["--topic", "shop.*", "--group", "shop.*"];
+    let selection = ["--topic", "shop.*"];
     for round in 0..3 {
         move_leaders(source)?;
         write(source, round)?;

@@ -1,5 +1,5 @@
-//! A Flink job stops with a savepoint on Apache Kafka, and resumes from it on Barnabas. The link
-//! copies no group, so the source offsets can only come from the savepoint.
+//! A Flink job stops with a savepoint on Apache Kafka, and resumes from it on Barnabas. The job
+//! has no group, so the source offsets can only come from the savepoint.
 
 use std::fs;
 use std::path::Path;

@@ -167,7 +167,7 @@ impl Migration<'_> {
 
     fn apply_link(&self, state: &str) -> Result<()> {
         let spec = json!({
-            "topics": [INPUT, OUTPUT, "word-count-*"], "groups": ["word-count"],
+            "topics": [INPUT, OUTPUT, "word-count-*"],
             "followLogStart": ["*-repartition"], "state": state,
         });
         link::apply(self.fixture, CLUSTER, &self.source, spec)

@@ -97,6 +97,7 @@ pub(super) fn definition(link: &KafkaClusterLink) -> LinkDefinition {
         },
         owner: Some(format!("{}/{}", link.namespace().unwrap_or_default(), link.name_any())),
     }
+    .with_explicit_groups()
 }
 
 /// The value of `status.stateAtRestore`.

@@ -64,6 +64,15 @@ fn pauses_and_fails_over_without_credentials() {
 }
 
 #[test]
+fn stores_omitted_groups_as_all() {
+    let mut found = stored("Mirroring").link;
+    found.definition.groups.include.clear();
+    let before = KafkaClusterLinkStatus::default();
+    let change = plan::change(&resource("Mirroring"), &before, Some(&found), true);
+    assert_eq!(change.unwrap().groups.include, ["*"]);
+}
+
+#[test]
 fn ignores_revert_and_recreation_after_promotion() {
     let (new, mut found) = (KafkaClusterLinkStatus::default(), stored("Promoted"));
     assert!(plan::ends_with_resource(&found));

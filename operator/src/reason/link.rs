@@ -66,8 +66,9 @@ reasons! {
             "The source received records after the cut-over. They are not copied.",
             "Follow the [runbook](../alerts.md#kafkalinklatewrites).";
         ConfigApprovalRequired:
-            "A config change on the source would keep less data, so it is not copied.",
-            "To copy it, add it to `spec.approvals`.";
+            "A config change on the source would keep less data, so it is not copied. Or a \
+             [group](../data/links.md#groups) would miss unread records. Both block a promotion.",
+            "Follow the message, which names the entry for `spec.approvals`.";
         AlreadyCutOver:
             "The resource was reverted or recreated after its cut-over. Nothing is copied.",
             "Restore `state`, or delete the resource.";

@@ -63,8 +63,7 @@ struct Settings {
     /// Topics to leave out (repeatable).
     #[arg(long, value_name = "PATTERN")]
     exclude_topic: Vec<String>,
-    /// Groups whose offsets in the link's topics are copied, usually `*` (repeatable; default:
-    /// none).
+    /// Groups whose offsets in the link's topics are copied (repeatable; default: `*`).
     #[arg(long, value_name = "PATTERN")]
     group: Vec<String>,
     /// Groups to leave out (repeatable).
@@ -85,8 +84,9 @@ struct Settings {
     /// How long the source must be idle before a promotion (default: 10s).
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     quiet_period: Option<Duration>,
-    /// Copy this config change of the source although it keeps less data, or accept a verified
-    /// first copy with `TOPIC:compaction=verified` (repeatable).
+    /// Copy this config change of the source although it keeps less data (repeatable).
+    /// `TOPIC:compaction=verified` accepts a verified first copy, and `GROUP:position=lost` a
+    /// promotion after which a group may miss unread records.
     #[arg(long, value_name = "PATTERN:NAME=VALUE")]
     approve: Vec<String>,
 }
@@ -118,7 +118,7 @@ impl Create {
 
 impl Update {
     pub(super) fn apply(&self, old: &LinkDefinition) -> Result<LinkDefinition> {
-        let mut new = old.clone();
+        let mut new = old.clone().with_explicit_groups();
         let absent = |name: &String| {
             Error::Usage(format!("the link has no entry {name}: see `barnabas link describe`"))
         };
@@ -179,6 +179,7 @@ impl Settings {
         if let Some(period) = self.quiet_period {
             link.quiet_period_ms = i64::try_from(period.as_millis()).unwrap_or(i64::MAX);
         }
+        let link = link.with_explicit_groups();
         link.validate().map_err(Error::Usage)?;
         Ok(link)
     }
@@ -238,10 +239,21 @@ mod tests {
     }
 
     #[test]
+    fn stores_all_groups_unless_some_are_selected() {
+        for (line, expected) in [
+            ("create old --source-bootstrap a:1 --topic a", "*"),
+            ("update old --clear group", "*"),
+            ("update old --topic b", "g"),
+        ] {
+            assert_eq!(run(line, &created()).unwrap().groups.include, [expected], "{line}");
+        }
+    }
+
+    #[test]
     fn undo_restores_definition() {
-        let line = "update old --topic b --topic a --remove-group g --clear throttle --replicas 2 \
+        let line = "update old --topic b --topic a --remove-group g --group f --clear throttle \
                     --source-bootstrap c:3 --credentials x --exclude-topic c --exclude-group h \
-                    --follow-log-start b --set retention.ms=5 --quiet-period 1m \
+                    --follow-log-start b --set retention.ms=5 --quiet-period 1m --replicas 2 \
                     --approve a:retention.ms=1";
         let (old, new) = (created(), run(line, &created()).unwrap());
         assert_eq!(new.topics.include, ["a", "b"]);

@@ -28,9 +28,6 @@ pub(super) async fn create(cluster: &Cluster, create: &Create) -> Result<Report>
     let mut changes = Changes::new("created", create.dry_run);
     changes.undo(Undo::new("link delete").argument(name));
     Box::pin(note_extensions_level(cluster, "link", &mut changes)).await?;
-    if definition.groups.include.is_empty() {
-        changes.note("no group offsets are copied: add --group '*'".to_owned());
-    }
     if !create.dry_run {
         let status = LinkStatus { link, ..LinkStatus::default() };
         let mut session = Session { api: cluster, status };

@@ -117,9 +117,12 @@ fn keep_group_warnings(old: &LinkStatus, new: &mut LinkStatus) {
     if new.is_observed && new.link.phase == LinkPhase::Mirroring {
         return;
     }
-    for reason in
-        [LinkWarning::GROUP_NOT_SELECTED, LinkWarning::GROUPS_HIDDEN, LinkWarning::SHARE_GROUP_LAG]
-    {
+    for reason in [
+        LinkWarning::GROUP_NOT_SELECTED,
+        LinkWarning::POSITION_TRIMMED,
+        LinkWarning::GROUPS_HIDDEN,
+        LinkWarning::SHARE_GROUP_LAG,
+    ] {
         if new.warnings.iter().all(|it| it.reason != reason) {
             new.warnings.extend(old.warnings.iter().filter(|it| it.reason == reason).cloned());
         }

@@ -135,9 +135,9 @@ pub(super) fn possible_loss(status: &LinkStatus) -> String {
     let synced = time(status.offsets_synced_at_ms).unwrap_or_else(|| "an unknown time".to_owned());
     format!(
         "offsets known to be missing: {known}. {complete}. Open transactions are aborted. Group \
-         offsets are as of {synced}: groups may repeat records, and those without an offset \
-         follow auto.offset.reset. Once the source is reachable, `barnabas link verify {}` lists \
-         the missing records",
+         offsets are as of {synced}: groups may repeat records, and those that the link has not \
+         seen or selected follow auto.offset.reset. Once the source is reachable, `barnabas link \
+         verify {}` lists the missing records",
         status.link.name
     )
 }
@@ -155,7 +155,7 @@ pub(super) fn problem_line(Problem { reason, subject, message }: &Problem) -> St
     format!("{reason}{separator}{subject}: {message}")
 }
 
-fn problems(label: &'static str, all: &[Problem]) -> Table {
+pub(super) fn problems(label: &'static str, all: &[Problem]) -> Table {
     let mut table = Table::new(&["reason", "subject", "message"]).labeled(label);
     for it in all {
         table.push([json!(it.reason.as_str()), json!(it.subject), json!(it.message)]);

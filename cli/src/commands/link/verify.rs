@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use barnabas_metadata::link::{Link, LinkPhase};
+use barnabas_metadata::link::{Link, LinkPhase, LinkStatus, Reason};
 use clap::Args;
 
-use super::session::{LinkApi, wrong_state};
+use super::session::{LinkApi, OBSERVATION_TIMEOUT, Session, wrong_state};
 use super::tables;
 use crate::cluster::Cluster;
 use crate::connection::sides::{explicit, on_side};
@@ -15,6 +15,17 @@ use crate::error::{Error, Result};
 use crate::input::duration::duration;
 use crate::output::Report;
 use crate::verification::compare_link;
+
+/// The blockers that a correct copy can have: they end once the clients have stopped, the other
+/// links are promoted, or a verified first copy is approved.
+const EXPECTED: [Reason; 6] = [
+    Reason::Lagging,
+    Reason::SourceActive,
+    Reason::OpenTransactions,
+    Reason::GroupsActive,
+    Reason::OtherLinksActive,
+    Reason::CompactionMissed,
+];
 
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
@@ -60,13 +71,26 @@ pub(super) async fn run(
     let comparison = compare_link([&source, target], &status, wait, verify.allow_shorter_retention);
     let mut report = Box::pin(comparison).await?;
     // The brokers have inspected more groups meanwhile.
-    let status = target.status(&verify.name, false).await.unwrap_or(status);
-    if !status.is_observed || status.link.phase == LinkPhase::Mirroring && !status.link.is_copying()
-    {
-        let text = "unselected groups are unknown, because no broker is observing the source";
-        report.warnings.push(text.to_owned());
+    let mut session = Session { api: target, status };
+    session.until(OBSERVATION_TIMEOUT, |it| obstacle(it).is_none()).await;
+    let status = &session.status;
+    report.failures.extend(obstacle(status).map(Error::Unhealthy));
+    let report = report.with_table("blockers", tables::problems("blocker", &status.blockers));
+    Ok(report.with_table("warnings", tables::warnings(status)))
+}
+
+/// What would block a promotion even after the clients have stopped.
+fn obstacle(status: &LinkStatus) -> Option<String> {
+    if status.link.phase != LinkPhase::Mirroring {
+        return None;
     }
-    Ok(report.with_table("warnings", tables::warnings(&status)))
+    if !status.is_observed || !status.link.is_copying() {
+        let text = "what blocks a promotion is unknown, because no broker is observing the \
+                    source: resume the link, or check `barnabas link describe`";
+        return Some(text.to_owned());
+    }
+    let blocker = status.blockers.iter().find(|it| !EXPECTED.contains(&it.reason))?;
+    Some(format!("a promotion would be blocked by {}", tables::problem_line(blocker)))
 }
 
 async fn connect(
@@ -99,4 +123,28 @@ async fn connect(
         )));
     }
     Ok(source)
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::link::Problem;
+
+    use super::*;
+
+    #[test]
+    fn fails_for_unknown_and_lasting_blockers() {
+        let mut status = LinkStatus::default();
+        assert!(obstacle(&status).unwrap().contains("unknown"));
+        status.is_observed = true;
+        for (reason, fails) in
+            [(Reason::GroupsActive, false), (Reason::ConfigApprovalRequired, true)]
+        {
+            status.blockers.push(Problem {
+                reason,
+                subject: String::new(),
+                message: String::new(),
+            });
+            assert_eq!(obstacle(&status).is_some(), fails, "{reason}");
+        }
+    }
 }

@@ -11,6 +11,7 @@ mod late_writes;
 mod observation;
 mod offsets;
 mod planner;
+mod positions;
 mod progress;
 mod promotion;
 mod round;

@@ -21,7 +21,7 @@ pub use peer::{
 pub use request::{
     LinkRequest, LinkResponse, LinkStep, MAX_CHANGES, NewTopic, TopicChange, TopicStep,
 };
-pub use selection::{COMPACTION_VERIFIED, glob_matches, schemas_topic_configs};
+pub use selection::{COMPACTION_VERIFIED, POSITION_LOST, glob_matches, schemas_topic_configs};
 pub use status::{LinkStatus, LinkWarning, PartitionStatus, TopicStatus};
 pub use validation::validate_name;
 

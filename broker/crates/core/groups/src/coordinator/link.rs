@@ -105,6 +105,26 @@ impl Coordinator {
         Ok(())
     }
 
+    /// Like [`Self::sync_offsets`], but keeps the stored offsets that are at or above `floors`.
+    ///
+    /// # Errors
+    ///
+    /// Fails with any [`SyncError`], leaving the state unchanged.
+    pub fn raise_offsets(
+        &mut self,
+        link: &str,
+        name: &str,
+        mut floors: Vec<SourceOffset<'_>>,
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) -> Result<(), SyncError> {
+        floors.retain(|floor| {
+            let stored = self.offsets.get(name, floor.topic, floor.partition);
+            stored.is_none_or(|it| it.topic_id != floor.topic_id || it.offset < floor.offset)
+        });
+        self.sync_offsets(link, name, &floors, now_ms, output)
+    }
+
     /// The groups that [`Self::expire_synced_offsets`] would change at a wall-clock time.
     #[must_use]
     pub fn expirable_groups(&self, link: &str, wall_ms: i64) -> Vec<String> {

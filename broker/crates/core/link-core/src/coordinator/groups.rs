@@ -42,9 +42,7 @@ impl GroupSync {
         self.snapshot = self.snapshot.take().filter(|it| !it.is_beyond(source));
         if let (None, Some(survey)) = (&self.snapshot, &source.survey) {
             self.snapshot = Some(Snapshot::new(survey.groups.clone(), &awaited, round.now_ms));
-            let has_groups = !round.link.definition.groups.include.is_empty();
-            self.read_at_ms =
-                (has_groups && survey.problems.is_empty()).then(|| round.started_wall_ms());
+            self.read_at_ms = survey.problems.is_empty().then(|| round.started_wall_ms());
         }
         let offsets =
             self.snapshot.as_mut()?.advance(source, copies, &awaited, round.started_ms)?;
@@ -73,7 +71,7 @@ impl GroupSync {
             Some(problem(Reason::GroupSyncFailed, group, message))
         });
         self.problems = problems.collect();
-        if self.problems.iter().all(|it| it.reason == Reason::GroupInUse) {
+        if !self.has_failed() {
             self.synced_at_ms = self.read_at_ms.or(self.synced_at_ms);
         }
         let behind = groups.iter().zip(outcomes).filter(|(_, it)| **it == SyncOutcome::Behind);
@@ -85,6 +83,10 @@ impl GroupSync {
             problem(Reason::GroupInUse, group, message)
         });
         self.blockers = blockers.collect();
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.problems.iter().any(|it| it.reason == Reason::GroupSyncFailed)
     }
 
     /// The topics that are being copied, or may be soon.

@@ -59,6 +59,8 @@ pub struct Survey {
     pub groups: BTreeMap<String, SourceGroup>,
     /// Groups with copied offsets whose coordinators have confirmed that they do not exist.
     pub gone: Vec<String>,
+    /// The unselected groups that belong to the link.
+    pub unselected: Vec<(String, Relation)>,
     /// The number of unselected groups that await their first inspection.
     pub uninspected: usize,
     /// The groups that a cut-over would leave behind.

@@ -88,17 +88,19 @@ impl Snapshot {
                 group.offsets.iter().filter_map(|((topic, index), (offset, metadata))| {
                     let copy =
                         copies.get(topic.as_str()).filter(|_| self.targets.contains_key(topic))?;
+                    let slot = usize::try_from(*index).ok()?;
+                    // Kafka accepts commits beyond the end of a log.
+                    let copied = copy.verified_end(slot)?.min(*offset);
                     Some(SyncedOffset {
                         topic: topic.clone(),
                         topic_id: copy.linked.topic_id,
                         partition: *index,
-                        // Kafka accepts commits beyond the end of a log.
-                        offset: copy.verified_end(usize::try_from(*index).ok()?)?.min(*offset),
+                        offset: copied.max(copy.floor(slot, *offset).unwrap_or(0)),
                         metadata: metadata.clone(),
                     })
                 });
             let (is_share, offsets) = (group.is_share, offsets.collect());
-            GroupOffsets { group: id.clone(), is_share, is_gone: false, offsets }
+            GroupOffsets { group: id.clone(), is_share, offsets, ..GroupOffsets::default() }
         });
         groups.filter(|group| !group.offsets.is_empty()).collect()
     }

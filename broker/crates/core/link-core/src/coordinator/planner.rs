@@ -12,6 +12,7 @@ use barnabas_metadata::link::{
 use super::groups::GroupSync;
 use super::late_writes::LateWrites;
 use super::observation::{Observation, Query, Relation, Survey};
+use super::positions::{LostPositions, floors};
 use super::progress::ProgressByTopic;
 use super::promotion::{Promotion, group_blockers, link_blockers};
 use super::round::{Copies, Round, TopicCopy, problem};
@@ -36,6 +37,8 @@ const LATE_WRITES_WATCH_MS: i64 = 24 * 3_600_000;
 pub struct Plan {
     /// Stored first, and followed by [`Planner::offsets_stored`].
     pub offsets: Option<Vec<GroupOffsets>>,
+    /// Stored next. The outcome does not matter, because each survey repeats them.
+    pub floors: Vec<GroupOffsets>,
     /// The groups whose copied offsets may expire. The outcome does not matter.
     pub gone: Vec<GroupOffsets>,
     /// Sent in order. If one fails, the rest is dropped and [`Planner::reset`] follows.
@@ -59,6 +62,7 @@ pub struct Planner {
     /// The patterns that selected them.
     selection: Selection,
     group_blockers: Vec<Problem>,
+    lost: LostPositions,
     groups: GroupSync,
     promotion: Promotion,
     /// When and why each topic's last change was rejected.
@@ -131,8 +135,8 @@ impl Planner {
             self.progress.insert(copy.linked.topic_id, progress);
         }
         let status = LinkStatus::stored(round.image, link, true);
-        let (gone, steps) = (Vec::new(), Vec::new());
-        let mut plan = Plan { offsets: None, gone, steps, status, pause_ms: ROUND_MS };
+        let (floors, gone, steps) = (Vec::new(), Vec::new(), Vec::new());
+        let mut plan = Plan { offsets: None, floors, gone, steps, status, pause_ms: ROUND_MS };
         match link.phase {
             LinkPhase::Mirroring if link.state() == LinkState::FailingOver => {
                 let offsets_at_ms = self.groups.synced_at_ms;
@@ -171,7 +175,12 @@ impl Planner {
 
     /// Records the outcome of [`Plan::offsets`], one for each group.
     pub fn offsets_stored(&mut self, groups: &[String], outcomes: &[SyncOutcome]) {
+        let had_failed = self.groups.has_failed();
         self.groups.record(groups, outcomes);
+        // The first write of a cluster creates its offsets topic, and fails while that loads.
+        if self.groups.has_failed() && !had_failed {
+            self.next_survey_ms = None;
+        }
     }
 
     /// Records the topic changes that were rejected.
@@ -191,6 +200,7 @@ impl Planner {
         status.group_count = self.survey.groups.len();
         status.offsets_synced_at_ms = self.groups.synced_at_ms.or(status.offsets_synced_at_ms);
         status.warnings.extend_from_slice(&self.survey.warnings);
+        status.warnings.extend_from_slice(&self.lost.warnings);
         status.problems = status::bounded(status.problems.iter());
         status.blockers = status::bounded(status.blockers.iter());
     }
@@ -228,7 +238,7 @@ impl Planner {
             status.blockers.push(problem(Reason::Lagging, "", "The link has not started yet."));
             return;
         }
-        self.remember(round, source);
+        self.remember(round, copies, source);
         let reported = round.reports.iter().flat_map(|report| &report.problems);
         status.problems.extend(source.problems.iter().chain(reported).cloned());
         let mut changes = self.additions(round, copies, source, status);
@@ -240,11 +250,15 @@ impl Planner {
             self.groups.snapshot = None;
         }
         plan.offsets = self.groups.advance(round, copies, &self.progress, source, &status.problems);
-        plan.gone = source.survey.iter().flat_map(|it| &it.gone).cloned().map(gone).collect();
+        if let Some(survey) = &source.survey {
+            plan.floors = floors(copies, survey, plan.offsets.as_deref().unwrap_or_default());
+            plan.gone = survey.gone.iter().cloned().map(gone).collect();
+        }
         status.problems.extend(self.survey.problems.iter().chain(&self.groups.problems).cloned());
         let blocking = status.problems.iter().filter(|it| it.reason != Reason::GroupInUse);
         status.blockers.extend(blocking.chain(&self.group_blockers).cloned());
-        status.blockers.extend_from_slice(&self.groups.blockers);
+        status.blockers.extend(self.groups.blockers.iter().chain(&self.lost.blocker).cloned());
+        status.problems.extend(self.lost.blocker.clone().filter(|_| self.lost.is_certain));
         status.blockers.extend(link_blockers(round, copies));
         if round.link.state() == LinkState::Promoting && status.blockers.is_empty() {
             let synced = source.survey.as_ref().filter(|_| plan.offsets.is_some());
@@ -259,7 +273,7 @@ impl Planner {
         }
     }
 
-    fn remember(&mut self, round: &Round<'_>, source: &Observation) {
+    fn remember(&mut self, round: &Round<'_>, copies: &Copies<'_>, source: &Observation) {
         let Some(survey) = &source.survey else { return };
         let interval_ms = SURVEY_MS + 2 * count(source.topics.len() + self.surveyed_groups);
         let divisor = if round.link.state() == LinkState::Promoting { 4 } else { 1 };
@@ -267,6 +281,7 @@ impl Planner {
         self.discovered = source.topics.keys().cloned().collect();
         self.selection.clone_from(&round.link.definition.topics);
         self.group_blockers = group_blockers(survey, &self.survey);
+        self.lost = LostPositions::find(&round.link.definition, copies, survey);
         self.survey.clone_from(survey);
         self.survey.warnings.extend(shares::warnings(survey));
     }

@@ -110,6 +110,13 @@ impl TopicCopy<'_> {
         (is_copied && report.is_verified).then_some(report.committed)
     }
 
+    /// The copy's log start, if the source still has the records from `offset` on.
+    pub(super) fn floor(&self, partition: usize, offset: i64) -> Option<i64> {
+        let report = (*self.partitions.get(partition)?)?;
+        let is_copied = self.linked.access == TopicAccess::Mirroring;
+        (is_copied && offset >= report.source_start).then_some(report.log_start)
+    }
+
     /// Whether every partition of the source has a known end and a verified copy.
     pub(super) fn is_verified(&self, source: &Observation) -> bool {
         self.source(source).is_some_and(|topic| {

@@ -46,7 +46,7 @@ impl UnselectedGroups {
         // The request for a promotion is such a change, so it relies on no older inspection.
         if self.definition != *definition {
             self.definition.clone_from(definition);
-            self.groups.retain(|id, _| !definition.groups.matches(id));
+            self.groups.retain(|id, _| !definition.selects_group(id));
             self.groups.values_mut().for_each(|it| it.due = 0);
         }
         self.groups.retain(|id, _| !is_complete || listed.contains(id.as_str()));
@@ -79,13 +79,14 @@ impl UnselectedGroups {
     /// Adds the findings to `survey`. `sees_all` is false if ACLs may filter the listing.
     pub fn report(&self, sees_all: bool, survey: &mut Survey) {
         survey.uninspected = self.uninspected;
+        let related = self.groups.iter().filter(|(_, it)| it.relation != Relation::Unrelated);
+        survey.unselected = related.map(|(id, it)| (id.clone(), it.relation)).collect();
         let with = |relation: Relation, state: &'static str| {
             let groups = self.groups.iter().filter(move |(_, it)| it.relation == relation);
             groups.map(move |(id, _)| {
                 let message = format!(
-                    "Group {id} {state}. It is not selected, so its offsets are not copied, and \
-                     a promotion does not wait for it. If it needs them, select it before the \
-                     cut-over."
+                    "Group {id} {state}. It is not selected, so its offsets are not copied. If it \
+                     needs them, select it before the cut-over."
                 );
                 (id.as_str(), message)
             })
@@ -129,6 +130,7 @@ mod tests {
         let ids: Vec<String> = (0..12_000).map(|index| index.to_string()).collect();
         let listed: BTreeSet<&str> = ids.iter().map(String::as_str).collect();
         let (mut groups, mut definition) = (UnselectedGroups::default(), LinkDefinition::default());
+        definition.groups.include.push("other".to_owned());
         let mut survey = |definition: &LinkDefinition| {
             let due = groups.next(definition, &listed, true);
             for id in &due {
@@ -149,6 +151,7 @@ mod tests {
     #[test]
     fn names_groups_that_belong_until_they_are_gone_or_selected() {
         let (mut groups, mut definition) = (UnselectedGroups::default(), LinkDefinition::default());
+        definition.groups.include.push("other".to_owned());
         let listed = BTreeSet::from(["a", "b", "c"]);
         groups.next(&definition, &listed, true);
         groups.record("a", Relation::Unknown);

@@ -41,6 +41,9 @@ pub struct PartitionReport {
     pub partition: i32,
     /// The local leader epoch.
     pub leader_epoch: i32,
+    /// The log start offset.
+    #[serde(default)]
+    pub log_start: i64,
     /// The log end offset.
     pub log_end: i64,
     /// The high watermark.
@@ -54,6 +57,9 @@ pub struct PartitionReport {
     /// Whether a quota of the source has recently delayed the leader's fetches.
     #[serde(default)]
     pub is_throttled: bool,
+    /// The last known log start offset of the source.
+    #[serde(default)]
+    pub source_start: i64,
     /// The last known end offset of the source.
     pub source_end: Option<i64>,
     /// How far the copy is behind the source.
@@ -75,6 +81,10 @@ pub struct GroupOffsets {
     pub is_gone: bool,
     /// The offsets in linked topics.
     pub offsets: Vec<SyncedOffset>,
+    /// Sent in place of `offsets` that cannot be stored yet: the copies' log starts. They replace
+    /// only missing and lower offsets, with which a consumer would skip to the end of the log.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub floors: Vec<SyncedOffset>,
 }
 
 /// A group's position in one partition.

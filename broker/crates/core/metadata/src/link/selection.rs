@@ -6,6 +6,8 @@ use crate::link_state::{LinkDefinition, LinkedTopic, Selection};
 
 /// The approval of a first copy that may lack tombstones or markers.
 pub const COMPACTION_VERIFIED: &str = "compaction=verified";
+/// The approval of a promotion after which a group may miss unread records.
+pub const POSITION_LOST: &str = "position=lost";
 /// Apache Kafka's tiered storage state, which its brokers do not list as internal.
 const REMOTE_LOG_TOPIC: &str = "__remote_log_metadata";
 
@@ -27,13 +29,29 @@ impl LinkDefinition {
             && self.topics.matches(name)
     }
 
+    /// Whether the link copies a group's offsets in the link's topics.
+    #[must_use]
+    pub fn selects_group(&self, id: &str) -> bool {
+        let Selection { include, exclude } = &self.groups;
+        (include.is_empty() || any_matches(include, id)) && !any_matches(exclude, id)
+    }
+
+    /// Spells out an empty selection of groups as `*`. Release 0.5.0 would copy none.
+    #[must_use]
+    pub fn with_explicit_groups(mut self) -> Self {
+        if self.groups.include.is_empty() {
+            self.groups.include.push("*".to_owned());
+        }
+        self
+    }
+
     /// Whether a copy deletes the records below the source's log start offset.
     #[must_use]
     pub fn follows_log_start(&self, name: &str) -> bool {
         name != SCHEMAS_TOPIC && any_matches(&self.follow_log_start, name)
     }
 
-    /// Whether the user has approved `change`, which is `KEY=VALUE`, for a topic.
+    /// Whether the user has approved `change`, which is `KEY=VALUE`, for a topic or a group.
     #[must_use]
     pub fn approves(&self, name: &str, change: &str) -> bool {
         let mut approvals = self.approvals.iter().filter_map(|it| it.split_once(':'));

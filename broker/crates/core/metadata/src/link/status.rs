@@ -39,7 +39,7 @@ pub struct LinkStatus {
     pub problems: Vec<Problem>,
     /// What a promotion waits for, or would wait for. Bounded per reason.
     pub blockers: Vec<Problem>,
-    /// What a cut-over leaves behind, without waiting for it. Bounded per reason.
+    /// What a cut-over leaves behind. Bounded per reason.
     #[serde(default)]
     pub warnings: Vec<LinkWarning>,
     /// The offsets that the source has written since the cut-over.
@@ -50,8 +50,8 @@ pub struct LinkStatus {
     pub topics: Vec<TopicStatus>,
 }
 
-/// A finding that blocks nothing. Unlike a [`Problem`], it can have a reason that its reader does
-/// not know.
+/// A finding that blocks nothing by itself. Unlike a [`Problem`], it can have a reason that its
+/// reader does not know.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LinkWarning {
@@ -100,6 +100,8 @@ impl LinkWarning {
     pub const RECORDS_SKIPPED: &str = "RecordsSkipped";
     /// A group belongs to the link, but is not selected.
     pub const GROUP_NOT_SELECTED: &str = "GroupNotSelected";
+    /// The copy has deleted records that a group can still read in the source.
+    pub const POSITION_TRIMMED: &str = "PositionTrimmed";
     /// The source may have groups that the link cannot see.
     pub const GROUPS_HIDDEN: &str = "GroupsHidden";
     /// A share group may get acknowledged records again.

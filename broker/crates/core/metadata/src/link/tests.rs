@@ -53,8 +53,19 @@ fn selects_schemas_only_by_name_and_never_internal_topics() {
 }
 
 #[test]
+fn selects_all_groups_by_default() {
+    let mut link = definition("old:9092", "a");
+    link.groups.exclude.push("h".to_owned());
+    assert_eq!(["g", "h"].map(|it| link.selects_group(it)), [true, false]);
+    assert_eq!(link.clone().with_explicit_groups().groups.include, ["*"]);
+    link.groups.include.push("f".to_owned());
+    assert!(!link.with_explicit_groups().selects_group("g"));
+}
+
+#[test]
 fn rejects_invalid_definitions() {
-    let valid = definition("[::1]:9092", "a.*");
+    let mut valid = definition("[::1]:9092", "a.*");
+    valid.approvals.push("*:position=lost".to_owned());
     assert_eq!(valid.validate(), Ok(()));
     assert_eq!(valid.bootstrap_addresses(), [("::1".to_owned(), 9092)]);
     for (invalid, expected) in [

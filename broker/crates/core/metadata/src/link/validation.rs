@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use super::selection::{COMPACTION_VERIFIED, is_cluster_state};
+use super::selection::{COMPACTION_VERIFIED, POSITION_LOST, is_cluster_state};
 use crate::config::{self, AlterOp, Scope};
 use crate::image::SCHEMAS_TOPIC;
 use crate::link_state::LinkDefinition;
@@ -96,7 +96,7 @@ impl LinkDefinition {
             let (pattern, change) = approval.split_once(':').ok_or_else(invalid)?;
             let (name, value) = change.split_once('=').ok_or_else(invalid)?;
             validate_topic_pattern(pattern)?;
-            if change != COMPACTION_VERIFIED {
+            if ![COMPACTION_VERIFIED, POSITION_LOST].contains(&change) {
                 validate_config(name, value)?;
             }
         }

@@ -14,7 +14,7 @@ pub struct LinkDefinition {
     pub credentials: Option<String>,
     /// The topics to copy.
     pub topics: Selection,
-    /// The groups whose offsets are copied.
+    /// The groups whose offsets are copied. Unlike other selections, an empty one includes all.
     pub groups: Selection,
     /// Patterns of the topics whose copies follow the source's log start offset.
     pub follow_log_start: Vec<String>,
@@ -26,8 +26,8 @@ pub struct LinkDefinition {
     pub throttle_bytes_per_second: Option<u64>,
     /// How long the source's end offsets must be unchanged before a promotion.
     pub quiet_period_ms: i64,
-    /// Accepted config changes that keep less data, as `PATTERN:KEY=VALUE`, and verified first
-    /// copies, as `PATTERN:compaction=verified`.
+    /// Accepted config changes that keep less data, as `PATTERN:KEY=VALUE`, verified first copies,
+    /// as `PATTERN:compaction=verified`, and groups, as `PATTERN:position=lost`.
     pub approvals: Vec<String>,
     /// Has no effect once a cut-over has begun.
     pub state: DesiredState,

@@ -61,7 +61,8 @@ reasons! {
     CompactionMissed,
     /// The source has batches that cannot be stored unchanged.
     UnsupportedRecords,
-    /// A config change on the source would keep less data.
+    /// A config change on the source would keep less data, or a promotion would lose a group's
+    /// position.
     ConfigApprovalRequired,
     /// A local topic with the same name cannot become the copy.
     TopicConflict,

@@ -74,7 +74,8 @@ impl Driver<'_> {
         if self.revision != Some(link.revision) {
             return self.claim(link).await;
         }
-        let Some(Plan { offsets, gone, steps, mut status, pause_ms }) = self.plan(link).await
+        let Some(Plan { offsets, floors, gone, steps, mut status, pause_ms }) =
+            self.plan(link).await
         else {
             return;
         };
@@ -88,6 +89,9 @@ impl Driver<'_> {
                 self.context.cluster.sync_offsets(link.name.clone(), link.revision, offsets).await
             };
             self.planner.offsets_stored(&groups, &outcomes);
+        }
+        if !floors.is_empty() {
+            self.context.cluster.sync_offsets(link.name.clone(), link.revision, floors).await;
         }
         for mut step in steps {
             if let LinkStep::Topics(changes) = &mut step {
@@ -114,10 +118,7 @@ impl Driver<'_> {
         if !gone.is_empty() {
             cluster.sync_offsets(link.name.clone(), link.revision, gone).await;
         }
-        if self.next_expiry_ms <= Some(now_ms)
-            && self.observer.groups.expirable.is_empty()
-            && !link.definition.groups.include.is_empty()
-        {
+        if self.next_expiry_ms <= Some(now_ms) && self.observer.groups.expirable.is_empty() {
             self.observer.groups.expirable = cluster.expirable_groups(link.name.clone()).await;
             self.next_expiry_ms = Some(now_ms + EXPIRY_INTERVAL_MS);
         }

@@ -64,19 +64,13 @@ impl GroupFinder {
         let (mut selected, mut others) = (Listings::new(), Listings::new());
         for (broker, groups) in successes(join_all(calls).await, &mut survey) {
             let (matching, rest) =
-                groups.into_iter().partition(|it| definition.groups.matches(&it.0));
+                groups.into_iter().partition(|it| definition.selects_group(&it.0));
             selected.push((broker, matching));
             others.push((broker, rest));
         }
         let is_complete = survey.problems.is_empty();
         Box::pin(self.read_unselected(inspector, others, is_complete)).await;
         self.unselected.report(self.sees_all, &mut survey);
-        if definition.groups.include.is_empty() {
-            // The link copies no offsets, so it does not depend on the coordinators.
-            survey.problems.clear();
-            self.expirable.clear();
-            return survey;
-        }
         if is_complete && definition.state == DesiredState::Mirroring {
             survey.gone = Box::pin(self.find_gone(inspector, &selected)).await;
         }
@@ -121,7 +115,7 @@ impl GroupFinder {
     ) -> Vec<String> {
         let Inspector { client, definition, .. } = inspector;
         self.expirable.retain(|id| {
-            definition.groups.matches(id) && listings.iter().all(|it| !it.1.contains_key(id))
+            definition.selects_group(id) && listings.iter().all(|it| !it.1.contains_key(id))
         });
         let ids = self.expirable.split_off(self.expirable.len().saturating_sub(LOOKUPS_MAX));
         let mut calls = Vec::new();
@@ -176,9 +170,9 @@ impl GroupFinder {
     /// The groups to request from every broker: those that have vanished, and the patterns without
     /// a match. ListGroups omits denied groups, whereas OffsetFetch reports the denial.
     fn unlisted(&mut self, listed: &BTreeSet<String>, definition: &LinkDefinition) -> Groups {
-        self.known.retain(|id, _| definition.groups.matches(id));
+        self.known.retain(|id, _| definition.selects_group(id));
         let unmatched = definition.groups.include.iter().filter(|pattern| {
-            definition.groups.matches(pattern) && !listed.iter().any(|id| glob_matches(pattern, id))
+            definition.selects_group(pattern) && !listed.iter().any(|id| glob_matches(pattern, id))
         });
         let vanished = self.known.iter().filter(|(id, _)| !listed.contains(*id));
         let ids = unmatched.map(|pattern| (pattern, &false)).chain(vanished);

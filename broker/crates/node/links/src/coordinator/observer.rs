@@ -51,7 +51,8 @@ impl Observer {
             };
             names.extend(all.topics.keys().filter(|it| link.definition.selects_topic(it)).cloned());
             if needs_survey {
-                let inspector = Inspector { client, metadata: &all, definition: &link.definition };
+                let definition = &link.definition.clone().with_explicit_groups();
+                let inspector = Inspector { client, metadata: &all, definition };
                 source.survey = Some(Box::pin(self.groups.read(inspector)).await);
             }
         }

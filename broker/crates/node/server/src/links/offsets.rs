@@ -62,18 +62,28 @@ impl GroupSync<'_> {
         let (groups, name) = (&self.node.coordinators.groups, self.source.group.as_str());
         self.check(&groups.image())?;
         let shard = groups.shard_of(&groups.image(), name).map_err(unavailable)?;
-        let offsets: Vec<_> = self.source.offsets.iter().map(source_offset).collect();
+        let offsets: Vec<_> = self.offsets().iter().map(source_offset).collect();
         if self.source.is_share {
             return Box::pin(self.store_start_offsets(&shard, offsets)).await;
         }
         let stored = self.write(&shard, |core, now_ms, output| {
             if self.source.is_gone {
                 core.expire_synced_offsets(self.link, name, now_ms, output)
+            } else if self.has_floors() {
+                core.raise_offsets(self.link, name, offsets, now_ms, output)
             } else {
                 core.sync_offsets(self.link, name, &offsets, now_ms, output)
             }
         });
         stored.await
+    }
+
+    fn has_floors(&self) -> bool {
+        !self.source.floors.is_empty()
+    }
+
+    fn offsets(&self) -> &[SyncedOffset] {
+        if self.has_floors() { &self.source.floors } else { &self.source.offsets }
     }
 
     async fn store_start_offsets(
@@ -92,7 +102,9 @@ impl GroupSync<'_> {
             is_used |= summary.map_err(unavailable)?.leader_epoch > 0;
         }
         offsets.retain(|it| match summaries.get(&(it.topic_id, it.partition)) {
-            Some(Ok(stored)) if stored.leader_epoch > 0 => stored.start_offset < it.offset,
+            Some(Ok(stored)) if stored.leader_epoch > 0 || self.has_floors() => {
+                stored.start_offset < it.offset
+            }
             Some(Ok(stored)) => stored.start_offset != it.offset,
             _ => true,
         });
@@ -130,13 +142,13 @@ impl GroupSync<'_> {
     fn check(&self, image: &Image) -> Result<(), SyncOutcome> {
         let link = image.links.get(self.link).filter(|it| it.revision == self.revision);
         let link = link.ok_or_else(|| failed("the link has changed"))?;
-        if !link.is_copying() || !link.definition.groups.matches(&self.source.group) {
+        if !link.is_copying() || !link.definition.selects_group(&self.source.group) {
             return Err(failed("the link does not copy the group"));
         }
         if self.source.is_share && image.features.level("share.version") < 1 {
             return Err(failed("share groups are off: enable share.version, or exclude the group"));
         }
-        for SyncedOffset { topic, topic_id, partition, offset, .. } in &self.source.offsets {
+        for SyncedOffset { topic, topic_id, partition, offset, .. } in self.offsets() {
             let local = image.topics.by_name(topic).filter(|it| it.id == *topic_id);
             let linked = image.links.topic(*topic_id).filter(|it| it.link == self.link);
             let is_mirrored = local.is_some_and(|it| it.partition(*partition).is_some())

@@ -44,20 +44,22 @@ async fn start(cluster_id: &str) -> Box<Cluster> {
     Box::new(Box::pin(Cluster::start(cluster_id, |_| ())).await)
 }
 
+fn shop() -> Selection {
+    Selection { include: vec!["shop.*".to_owned()], exclude: Vec::new() }
+}
+
 fn definition(source: &Cluster) -> LinkDefinition {
-    let shop = Selection { include: vec!["shop.*".to_owned()], exclude: Vec::new() };
     LinkDefinition {
         bootstrap: vec![format!("127.0.0.1:{}", source.client.bootstrap()[0].port)],
-        topics: shop.clone(),
-        groups: shop,
+        topics: shop(),
         replication_factor: Some(1),
         quiet_period_ms: 1_000,
         ..LinkDefinition::default()
     }
 }
 
-/// A source with the end offsets 2 and 1, and a target that has copied it.
-async fn linked() -> (Box<Cluster>, Box<Cluster>) {
+/// A source with the end offsets 2 and 1, and an empty target.
+async fn unlinked() -> (Box<Cluster>, Box<Cluster>) {
     let (source, target) = (start("source").await, start("target").await);
     let mut topic = records::topic(TOPIC, Uuid([7; 16]), 2, &[1]);
     topic.extend(records::configs(TOPIC, &[("retention.ms", "-1")]));
@@ -65,15 +67,25 @@ async fn linked() -> (Box<Cluster>, Box<Cluster>) {
     for partition in [0, 0, 1] {
         source.produce(partition).await.unwrap();
     }
+    (source, target)
+}
+
+async fn linked() -> (Box<Cluster>, Box<Cluster>) {
+    let (source, target) = Box::pin(unlinked()).await;
     target.client.put_link(LINK, &definition(&source), None).await.unwrap();
     until(&target, Some(vec![2, 1]), async || target.ends().await).await;
     (source, target)
 }
 
-async fn cut_over(source: &Cluster, target: &Cluster, state: DesiredState, end: LinkState) {
-    let old = definition(source);
-    let new = LinkDefinition { state, ..old.clone() };
+async fn edit(target: &Cluster, change: impl FnOnce(&mut LinkDefinition)) {
+    let old = target.client.links().await.unwrap().remove(0).definition;
+    let mut new = old.clone();
+    change(&mut new);
     target.client.put_link(LINK, &new, Some(&old)).await.unwrap();
+}
+
+async fn cut_over(target: &Cluster, state: DesiredState, end: LinkState) {
+    edit(target, |it| it.state = state).await;
     until(target, end, async || target.client.link_status(LINK, false).await.unwrap().link.state())
         .await;
 }
@@ -112,8 +124,11 @@ async fn names_unselected_group_and_starts_expiry_of_deleted_one() {
         until(&target, true, async || target.commit(group, 0).await).await;
     }
     // An edit starts a survey, and a search for expirable groups.
-    let [first, second] =
-        [1, 2].map(|quiet_period_ms| LinkDefinition { quiet_period_ms, ..definition(&source) });
+    let [first, second] = [1, 2].map(|quiet_period_ms| LinkDefinition {
+        quiet_period_ms,
+        groups: shop(),
+        ..definition(&source)
+    });
     target.client.put_link(LINK, &first, Some(&definition(&source))).await.unwrap();
     until(&target, GROUPS.map(String::from).to_vec(), async || target.expirable(LINK).await).await;
     let warnings = target.client.link_status(LINK, false).await.unwrap().warnings;
@@ -125,6 +140,17 @@ async fn names_unselected_group_and_starts_expiry_of_deleted_one() {
     target.client.put_link(LINK, &second, Some(&first)).await.unwrap();
     until(&target, vec![GROUPS[1].to_owned()], async || target.expirable(LINK).await).await;
     assert_eq!(target.committed(GROUPS[0]).await, Some((1, -1)));
+
+    edit(&target, |it| it.state = DesiredState::Promoted).await;
+    until(&target, vec![Reason::ConfigApprovalRequired], async || {
+        let status = target.client.link_status(LINK, false).await.unwrap();
+        let blockers =
+            status.blockers.iter().filter(|_| status.link.state() == LinkState::Promoting);
+        blockers.map(|it| it.reason).collect()
+    })
+    .await;
+    edit(&target, |it| it.approvals.push("*:position=lost".to_owned())).await;
+    until(&target, true, async || target.produce(0).await.is_ok()).await;
 }
 
 #[tokio::test]
@@ -172,11 +198,11 @@ async fn only_first_copy_without_longer_retention_skips_deleted_records() {
 async fn promotion_syncs_offsets_and_accepts_writes() {
     let (source, target) = linked().await;
     for group in GROUPS {
-        until(&target, true, async || source.commit(group, 2).await).await;
+        until(&target, true, async || source.commit(group, 1).await).await;
     }
-    cut_over(&source, &target, DesiredState::Promoted, LinkState::Promoted).await;
+    cut_over(&target, DesiredState::Promoted, LinkState::Promoted).await;
     for group in GROUPS {
-        assert_eq!(target.committed(group).await, Some((2, -1)));
+        assert_eq!(target.unread(group).await, 1..2);
     }
     assert_eq!(target.ends().await, Some(vec![2, 1]), "a promotion takes no offset");
     target.produce(0).await.unwrap();
@@ -184,10 +210,44 @@ async fn promotion_syncs_offsets_and_accepts_writes() {
 }
 
 #[tokio::test]
-async fn fails_over_without_source() {
-    let (source, target) = linked().await;
+async fn failover_during_first_copy_skips_no_record() {
+    let (source, target) = Box::pin(unlinked()).await;
+    for _ in 0..8 {
+        source.produce(0).await.unwrap();
+    }
+    until(&target, true, async || source.commit(GROUPS[0], 5).await).await;
+    // Loads the target's coordinators, so that the first write succeeds.
+    until(&target, true, async || target.client.coordinator(GROUPS[0]).await.is_ok()).await;
+    let slow = LinkDefinition { throttle_bytes_per_second: Some(1), ..definition(&source) };
+    target.client.put_link(LINK, &slow, None).await.unwrap();
+    until(&target, true, async || target.ends().await > Some(vec![0, 1])).await;
+    // An edit starts a survey.
+    edit(&target, |it| it.quiet_period_ms += 1).await;
+    until(&target, true, async || target.committed(GROUPS[0]).await.is_some()).await;
     source.stop.send_replace(true);
-    cut_over(&source, &target, DesiredState::FailedOver, LinkState::FailedOver).await;
+    cut_over(&target, DesiredState::FailedOver, LinkState::FailedOver).await;
+    let unread = target.unread(GROUPS[0]).await;
+    assert!(unread.start == 0 && (1..10).contains(&unread.end), "{unread:?}");
+}
+
+#[tokio::test]
+async fn fails_over_without_source_to_last_copied_offsets() {
+    let (source, target) = Box::pin(unlinked()).await;
+    for group in GROUPS {
+        until(&target, true, async || source.commit(group, 1).await).await;
+    }
+    target.client.put_link(LINK, &definition(&source), None).await.unwrap();
+    for group in GROUPS {
+        until(&target, Some((1, -1)), async || target.committed(group).await).await;
+    }
+    // The pause keeps the next commit from being copied.
+    cut_over(&target, DesiredState::Paused, LinkState::Paused).await;
+    assert!(source.commit(GROUPS[1], 2).await);
+    source.stop.send_replace(true);
+    cut_over(&target, DesiredState::FailedOver, LinkState::FailedOver).await;
+    for group in GROUPS {
+        assert_eq!(target.unread(group).await, 1..2);
+    }
     target.produce(0).await.unwrap();
     let status = target.client.link_status(LINK, true).await.unwrap();
     assert!(status.topics[0].partitions.iter().map(|it| it.cutover.unwrap().offset).eq([2, 1]));

@@ -41,6 +41,8 @@ use steps::StepFaults;
 const TARGET_CLUSTER_ID: &str = "dGFyZ2V0LW9mLWEtbGluaw";
 /// A leader aborts a hanging transaction at its third check, and checks are 10 s apart.
 const HANGING_TIME: Duration = Duration::from_secs(32);
+/// Long enough for the promotion of an idle source.
+const BLOCKED_TIME: Duration = Duration::from_secs(10);
 
 impl Run<'_> {
     /// Runs the target of a link beside `source`, and restores it if the seed has a restore.
@@ -187,13 +189,19 @@ impl ClusterPair<'_> {
         self.request(DesiredState::Paused).await?;
         self.watch(run.world.random.millis(0..3_000)).await?;
         // Otherwise the cut-over starts with a lag.
-        if run.scenario.choice("resumed link").chance(0.7) {
+        let is_resumed = run.scenario.choice("resumed link").chance(0.7);
+        if is_resumed {
             self.request(DesiredState::Mirroring).await?;
         }
         self.watch(third).await?;
         let is_promotion = self.ending == LinkEnding::Promotion;
+        self.approves_loss = false;
         if is_promotion {
             self.finish_source(&stop_source, &mut clients).await?;
+            if is_resumed {
+                Box::pin(self.check_blocked(Reason::ConfigApprovalRequired, BLOCKED_TIME)).await?;
+            }
+            self.approves_loss = true;
         }
         self.cut_over().await?;
         local.spawn(self.target.txn_producer(1, LINK_TRANSACTION_MS).run());

@@ -49,6 +49,15 @@ fn writes_only_changes_in_either_direction() {
 }
 
 #[test]
+fn floor_replaces_only_missing_and_lower_offsets() {
+    let (mut fixture, output) = (start(), &mut GroupOutput::default());
+    for (floor, expected) in [(3, 3), (2, 3), (5, 5)] {
+        fixture.coordinator.raise_offsets(LINK, GROUP, vec![source(floor)], 0, output).unwrap();
+        assert_eq!(stored(&fixture), Some((expected, -1, "m")));
+    }
+}
+
+#[test]
 fn stores_all_offsets_or_none() {
     let (mut fixture, metadata) = (start(), "m".repeat(5_000));
     let offsets = [source(1), SourceOffset { partition: 0, metadata: &metadata, ..source(1) }];

@@ -28,7 +28,6 @@ impl Fixture {
         let mut it = Self::default();
         it.link.name = "old".to_owned();
         it.link.definition.topics.include = vec!["*".to_owned()];
-        it.link.definition.groups.include = vec!["*".to_owned()];
         it.link.source_cluster_id = Some("source".to_owned());
         it.source.cluster_id = "source".to_owned();
         let configs =

@@ -1,8 +1,8 @@
 use barnabas_metadata::link::*;
 
-use super::about_to_stop;
 use super::fixture::Fixture;
-use crate::coordinator::{Relation, SourceGroup};
+use super::{Change, about_to_stop};
+use crate::coordinator::{Plan, Relation, SourceGroup};
 
 #[test]
 fn only_groups_that_belong_block_promotion() {
@@ -33,6 +33,72 @@ fn promotion_awaits_inspection_of_unselected_groups_and_names_them() {
     assert_eq!(it.round().steps, [LinkStep::Stop(CutoverKind::Promotion)]);
     it.link.phase = LinkPhase::Finished(CutoverKind::Promotion);
     assert_eq!(it.round().status.warnings, it.survey.warnings);
+}
+
+/// The floor of the fixture's group in the next round.
+fn floor(it: &mut Fixture) -> Option<i64> {
+    Some(it.round().floors.first()?.floors[0].offset)
+}
+
+#[test]
+fn lost_positions_block_promotion_until_approved_but_no_failover() {
+    let cases: [(Change, bool); 3] = [
+        (|it| it.survey.unselected.push(("g".to_owned(), Relation::Reader)), true),
+        (|it| it.survey.unselected.push(("g".to_owned(), Relation::Unknown)), false),
+        (|it| it.leader(0).log_start = 8, true),
+    ];
+    for (change, is_problem) in cases {
+        let mut it = about_to_stop();
+        change(&mut it);
+        it.link.definition.approvals.push("other:position=lost".to_owned());
+        for _ in 0..4 {
+            let Plan { steps, status, .. } = it.round();
+            assert_eq!((steps, status.problems.len()), (Vec::new(), usize::from(is_problem)));
+            assert!(status.blockers[0].message.contains("`*:position=lost`"), "{status:?}");
+        }
+        it.link.definition.state = DesiredState::FailedOver;
+        assert_eq!(it.round().steps, [LinkStep::Stop(CutoverKind::Failover)]);
+        it.link.definition.state = DesiredState::Promoted;
+        it.link.definition.approvals.push("*:position=lost".to_owned());
+        let steps: Vec<_> = (0..3).flat_map(|_| it.round().steps).collect();
+        assert_eq!(steps, [LinkStep::Claim, LinkStep::Stop(CutoverKind::Promotion)]);
+    }
+}
+
+#[test]
+fn trimmed_position_moves_to_log_start_if_source_still_has_it() {
+    for (source_start, log_start, expected) in [(0, 7, 7), (7, 9, 9), (8, 9, 7)] {
+        let mut it = Fixture::new();
+        (it.leader(0).source_start, it.leader(0).log_start) = (source_start, log_start);
+        assert_eq!(it.synced(), Some(expected));
+        let status = it.round().status;
+        let count = usize::from(expected != 7);
+        assert_eq!((status.warnings.len(), status.blockers.len()), (count, count), "{status:?}");
+    }
+}
+
+#[test]
+fn offset_that_cannot_be_stored_gets_log_start_as_floor() {
+    let mut it = Fixture::new();
+    it.write(1, 20, 20);
+    assert_eq!(floor(&mut it), Some(0));
+    it.leader(0).log_start = 3;
+    assert_eq!(floor(&mut it), Some(3));
+    it.copy(1, 20);
+    assert_eq!(floor(&mut it), None);
+    it.topics[0].fault = Some(super::problem(Reason::SourceTruncated, "a", ""));
+    assert_eq!((it.synced(), floor(&mut it)), (None, Some(3)));
+}
+
+#[test]
+fn repeats_only_first_failed_sync_at_once() {
+    let mut it = Fixture::new();
+    for is_due in [true, false] {
+        it.round();
+        it.planner.offsets_stored(&["g".to_owned()], &[]);
+        let query = it.planner.query(&Default::default(), &it.link, 0).unwrap();
+        assert_eq!(query.needs_survey, is_due);
+    }
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! A cluster of two brokers that run links, with a client.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_client::cluster::link_wire::{LinkCall, parse_reply};
-use barnabas_client::cluster::{Client, ClientConfig, ClientError, Isolation, LATEST};
+use barnabas_client::cluster::{Client, ClientConfig, ClientError, EARLIEST, Isolation, LATEST};
 use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord};
 use barnabas_metadata::{EXTENSIONS_FEATURE, LiveConfig};
 use barnabas_runtime::Machine;
@@ -78,10 +79,22 @@ impl Cluster {
 
     /// The end offset of each partition.
     pub(super) async fn ends(&self) -> Option<Vec<i64>> {
+        self.offsets(LATEST).await
+    }
+
+    /// The offsets of partition 0 that a group reads with the default, `auto.offset.reset=latest`.
+    pub(super) async fn unread(&self, group: &str) -> Range<i64> {
+        let (start, end) =
+            (self.offsets(EARLIEST).await.unwrap()[0], self.ends().await.unwrap()[0]);
+        let committed = self.committed(group).await.map(|it| it.0);
+        committed.filter(|it| (start..=end).contains(it)).unwrap_or(end)..end
+    }
+
+    async fn offsets(&self, time: i64) -> Option<Vec<i64>> {
         let metadata = self.client.metadata(None).await.ok()?;
-        let latest = metadata.partitions(TOPIC).ok()?.into_iter().map(|it| (it, LATEST)).collect();
-        let ends = self.client.offsets(&metadata, &latest, Isolation::Committed).await.ok()?;
-        Some(ends.into_values().collect())
+        let times = metadata.partitions(TOPIC).ok()?.into_iter().map(|it| (it, time)).collect();
+        let found = self.client.offsets(&metadata, &times, Isolation::Committed).await.ok()?;
+        Some(found.into_values().collect())
     }
 
     /// Tries to commit an offset of partition 0, with leader epoch 0.

@@ -4,8 +4,12 @@ use barnabas_metadata::link::{DesiredState, LinkWarning};
 use futures::FutureExt;
 use tokio::time::Instant;
 
+use super::clients::IDLE_GROUP;
 use super::pair::{ClusterPair, OVERTAKEN_TOPIC};
-use crate::client::{LinkAdmin, TopicSpec, create_topics, delete_records, write_value};
+use crate::client::{
+    LinkAdmin, TopicSpec, await_committed, commit_offset, create_topics, delete_records,
+    write_value,
+};
 use crate::history::Partition;
 use crate::run::{FOREVER, POLL_INTERVAL};
 
@@ -15,7 +19,8 @@ const SOURCE_START: i64 = RECORDS - 1;
 const BYTES_PER_SECOND: u64 = 50;
 
 impl ClusterPair<'_> {
-    /// The copy must skip to the source's log start, report that, and lose its mark.
+    /// The copy must skip to the source's log start, report that, and lose its mark. Until then, a
+    /// group must have the copy's log start in place of its offset.
     pub(super) async fn overtake_first_copy(&mut self) -> Option<()> {
         let (partition, mut router) = (Partition::new(OVERTAKEN_TOPIC, 0), self.source.router());
         let name = OVERTAKEN_TOPIC.to_owned();
@@ -29,11 +34,19 @@ impl ClusterPair<'_> {
                 let deadline = Instant::now() + FOREVER;
                 let _ = write_value(&mut router, &partition, &[0; 200], deadline).await;
             }
+            commit_offset(&mut router, IDLE_GROUP, &partition, RECORDS).await;
         };
         self.complete("writes to a new source topic", writes.boxed_local()).await?;
         self.throttle_bytes_per_second = Some(BYTES_PER_SECOND);
         self.request(DesiredState::Mirroring).await?;
         self.until("a first copy", |it| it.target.committed_end(&partition) > 0).await?;
+        let mut target = self.target.router();
+        let floor = async {
+            while await_committed(&mut target, IDLE_GROUP, &partition).await != 0 {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        };
+        self.complete("the floor of an offset", floor.boxed_local()).await?;
 
         self.target.run.history.deleting(&partition, SOURCE_START);
         let history = self.source.run.history;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::link::{
-    DesiredState, LinkDefinition, LinkPhase, Reason, Selection, coordinator_of,
+    DesiredState, LinkDefinition, LinkPhase, POSITION_LOST, Reason, Selection, coordinator_of,
 };
 use futures::FutureExt;
 use futures::future::{LocalBoxFuture, join};
@@ -52,6 +52,8 @@ pub(super) struct ClusterPair<'a> {
     pub(super) copies: CopiedLogs,
     /// Applies from the next [`ClusterPair::request`].
     pub(super) throttle_bytes_per_second: Option<u64>,
+    /// Whether the next request accepts that [`UNSELECTED_GROUP`] is left behind.
+    pub(super) approves_loss: bool,
     definition: Option<LinkDefinition>,
     faults_end: Option<Instant>,
 }
@@ -89,6 +91,7 @@ impl<'a> ClusterPair<'a> {
             expected_fault: None,
             copies: CopiedLogs::new(),
             throttle_bytes_per_second: None,
+            approves_loss: true,
             definition: None,
             faults_end: None,
         }
@@ -125,6 +128,9 @@ impl<'a> ClusterPair<'a> {
             replication_factor: Some(3),
             // No definition repeats, so a delayed request cannot undo a later one.
             quiet_period_ms: expected.as_ref().map_or(QUIET_PERIOD_MS, |it| it.quiet_period_ms + 1),
+            approvals: Vec::from_iter(
+                self.approves_loss.then(|| format!("{UNSELECTED_GROUP}:{POSITION_LOST}")),
+            ),
             state,
             ..LinkDefinition::default()
         };
