@@ -10,9 +10,6 @@ use crate::decoding::{Decoder, MissingSchema};
 use crate::filter::{Filter, Verdict};
 use crate::view::{PREVIEW, RecordView};
 
-/// Timestamps can be out of order, so only this many later records in a row end a range of times.
-const LATER_MAX: usize = 1_000;
-
 /// The rank, offset and partition of a record. Rank and offset are negated when reading backward,
 /// so that the next record always sorts first.
 type Key = (i64, i64, i32);
@@ -23,7 +20,7 @@ type Key = (i64, i64, i32);
 pub(crate) struct Matches {
     pub filter: Filter,
     pub is_backward: bool,
-    /// Records with other timestamps do not match.
+    /// Records with other timestamps do not match. They end no search, as late ones can follow.
     pub times: Option<RangeInclusive<i64>>,
     count_max: usize,
     text_bytes_max: usize,
@@ -46,8 +43,6 @@ struct Progress {
     ceiling: Option<i64>,
     /// The nearest match that did not fit.
     dropped: Option<Key>,
-    /// How many of the last records were after the range of times.
-    later: usize,
 }
 
 impl Matches {
@@ -72,12 +67,7 @@ impl Matches {
     /// Whether the unread records of a partition may be kept.
     pub(crate) fn needs(&self, partition: i32) -> bool {
         let has_room = !self.is_full() && self.dropped(partition).is_none();
-        !self.has_passed(partition) && (has_room || self.may_precede(partition))
-    }
-
-    /// Whether a partition has been read beyond the range of times.
-    pub(crate) fn has_passed(&self, partition: i32) -> bool {
-        self.partitions.get(&partition).is_some_and(|it| it.later >= LATER_MAX)
+        has_room || self.may_precede(partition)
     }
 
     /// Whether the unread records of a partition may precede a kept one.
@@ -158,7 +148,6 @@ impl Visitor for Matches {
     ) -> Result<(), MissingSchema> {
         let (key, ranks) = self.key(batch.partition, record);
         let excluded = self.times.as_ref().filter(|it| !it.contains(&record.timestamp));
-        let is_later = excluded.is_some_and(|it| record.timestamp > *it.end());
         let verdict = match excluded {
             Some(_) => Verdict::Mismatch,
             None => self.filter.check(record, decoder)?,
@@ -172,9 +161,7 @@ impl Visitor for Matches {
             }
             Verdict::Mismatch => {}
         }
-        let progress = self.partitions.entry(batch.partition).or_default();
-        progress.ranks = Some(ranks);
-        progress.later = if is_later { progress.later + 1 } else { 0 };
+        self.partitions.entry(batch.partition).or_default().ranks = Some(ranks);
         self.scanned += 1;
         Ok(())
     }

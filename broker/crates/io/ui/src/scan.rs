@@ -191,9 +191,6 @@ async fn read(
     let mut matches = traversal.visitor;
     let mut is_settled = true;
     for Span { partition, offsets, .. } in &mut spans {
-        if matches.has_passed(*partition) {
-            offsets.start = offsets.end;
-        }
         is_settled &= offsets.is_empty() || !matches.may_precede(*partition);
         match matches.dropped(*partition) {
             Some(offset) if request.backward => offsets.end = offsets.end.max(offset + 1),

@@ -320,14 +320,13 @@ async fn pages_through_every_match_once_in_both_directions() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_later_record_does_not_stop_a_scan() {
+async fn stop_time_finds_late_records() {
     let (broker, backend) = start();
-    let time = |offset| if offset == 2 { 9_000 } else { offset };
+    let time = |offset| if offset == 2 { 9_000 } else { offset % 2_995 };
     (1..3_000).for_each(|offset| broker.append_at(time(offset), 0, at(offset), b"b"));
     let request = json!({"stop": 5, "filter": {"text": "b"}});
-    let slice = scan(&backend, &request).await.unwrap();
-    assert_eq!(column(&slice["records"], "offset"), json!([1, 3, 4, 5]));
-    assert!(slice["is_done"] == true && slice["scanned"].as_i64() < Some(3_000));
+    let found = Vec::from_iter(scan_all(&backend, request).await.into_iter().map(|it| it[2]));
+    assert_eq!(found, [1, 3, 4, 5, 2_995, 2_996, 2_997, 2_998, 2_999]);
     let newest = scan(&backend, &json!({"start": "latest", "backward": true})).await.unwrap();
     assert_eq!(newest["scanned"], 100);
 }
