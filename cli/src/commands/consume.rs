@@ -3,6 +3,7 @@
 mod decoder;
 mod filter;
 mod member;
+mod pipe;
 mod printer;
 mod proto;
 mod reader;
@@ -22,6 +23,7 @@ use jiff::Timestamp;
 
 use self::decoder::{DecodeArguments, Decoder};
 use self::filter::Filter;
+use self::pipe::Pipe;
 use self::printer::{Printer, RecordFormat};
 use self::reader::Reader;
 use self::template::Template;
@@ -101,6 +103,7 @@ pub(crate) async fn run(
     };
     let printer = Printer {
         out: Box::new(io::BufWriter::new(io::stdout().lock())),
+        pipe: if consume.group.is_some() { Pipe::of(io::stdout())? } else { None },
         is_terminal: io::stdout().is_terminal(),
         form,
         filter: consume.filter.clone(),

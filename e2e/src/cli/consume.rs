@@ -48,6 +48,11 @@ fn commits_printed_records(cli: &Cli<'_>) -> Result<()> {
     let (reader, writer) = std::io::pipe()?;
     drop(reader);
     cli.command("consume jobs -g workers -e").stdout(writer).status()?;
+    let mut head = Command::new("head");
+    let mut head = head.args(["-n", "1"]).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?;
+    let input = head.stdin.take().context("stdin of head")?;
+    cli.command("consume jobs -g workers -e").stdout(input).status()?;
+    head.wait()?;
     prints(cli, "jobs -g workers -e", "b c")?;
     prints(cli, "jobs -g workers -e", "")
 }

@@ -1,9 +1,16 @@
 //! Produce, metadata and the stateless read.
 
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 use serde_json::{Value, json};
 
 use super::fixture::{Fixture, Http};
+use crate::TIMEOUT;
 use crate::support::process::CLUSTER;
+use crate::support::{eventually, requests};
+use crate::validation::fixture::request;
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"int"}]}"#;
 const PROTOBUF: &str = r#"syntax = "proto3"; message Order { int32 id = 1; }"#;
@@ -49,6 +56,21 @@ fn round_trips_every_format() {
     resolves_ids_by_context_header_and_record_name(&fixture.http.format("avro"));
     fixture.create_topic("fees", 1);
     uses_only_contexts_that_name_topic_or_record(&fixture.http.format("avro"));
+    fixture.create_topic("sums", 1);
+    accepts_decimals_that_it_returns(&fixture.http.format("avro"));
+}
+
+fn accepts_decimals_that_it_returns(http: &Http) {
+    let schema = json!(r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#);
+    let produce = |value: &str| {
+        let body = format!(r#"{{"value_schema":{schema},"records":[{{"value":{value}}}]}}"#);
+        http.call("POST", "/topics/sums", &body)
+    };
+    produce(r#""""#).assert_error(42203);
+    produce(r#""19.99""#).assert_error(42203);
+    produce(r#""19\u002e99""#).ok();
+    let read = http.get("/topics/sums/partitions/0/records?timeout=20000");
+    assert!(read.body.contains(r#""value":"19\u002e99""#), "{read:?}");
 }
 
 /// Each context's schema 1 fits the record, as does [`AVRO`] in the default context.
@@ -140,7 +162,8 @@ fn v3_reports_each_record(http: &Http) {
 
 #[test]
 fn produces_and_reads_by_offset() {
-    let fixture = Fixture::start("message.max.bytes=2000\n");
+    let fixture =
+        Fixture::start("message.max.bytes=2000\ntransaction.partition.verification.enable=false\n");
     fixture.create_topic("t", 1);
     let http = &fixture.http;
     invalid_requests_store_nothing(http);
@@ -173,6 +196,22 @@ fn produces_and_reads_by_offset() {
     http.get("/topics/new").assert_error(40401);
     http.via(0).produce("new", 0..1);
     assert!(http.via(0).get("/topics").body.contains("\"new\""));
+    hides_aborted_records_by_default(&fixture);
+}
+
+fn hides_aborted_records_by_default(fixture: &Fixture) {
+    fixture.create_topic("a", 1);
+    fixture.http.produce("a", 0..1);
+    let mut leader = fixture.nodes.client(fixture.nodes.client(0).leader("a").unwrap());
+    let sent = leader.call(11, &request("a", requests::transactional(9, 0), &[Some(b"1")]));
+    assert_eq!(sent.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
+    let topics = vec![WritableTxnMarkerTopic { name: "a".into(), partition_indexes: vec![0] }];
+    let markers = vec![WritableTxnMarker { producer_id: 9, topics, ..Default::default() }];
+    leader.call(1, &WriteTxnMarkersRequest { markers });
+    fixture.http.produce("a", 2..3);
+    let read = |query| fixture.http.get(&format!("/topics/a/partitions/0/records?{query}"));
+    eventually(TIMEOUT, || read("isolation.level=read_uncommitted").numbers() == [0, 1, 2]);
+    eventually(TIMEOUT, || read("offset=0").numbers() == [0, 2]);
 }
 
 fn invalid_requests_store_nothing(http: &Http) {

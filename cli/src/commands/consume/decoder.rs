@@ -151,7 +151,7 @@ impl<'a> Decoder<'a> {
             && (part == Part::Value || message.is_some())
         {
             let json = proto::decode(schema, message.as_deref(), header(record, part), data)?;
-            return Ok(Outcome::Decoded(Decoded::Local(json)));
+            return Ok(Outcome::Decoded(Decoded { id: None, json }));
         }
         let Some(cache) = self.cache.as_ref().filter(|_| flags.uses_registry(part)) else {
             return Ok(Outcome::Unchanged);
@@ -166,7 +166,7 @@ impl<'a> Decoder<'a> {
                 None => return Ok(Outcome::Unknown),
                 Some(Err(reason)) => reason.clone(),
                 Some(Ok(schema)) => match schema.decode_as(&payload, form) {
-                    Ok(decoded) => return Ok(Outcome::Decoded(Decoded::Registered(id, decoded))),
+                    Ok(json) => return Ok(Outcome::Decoded(Decoded { id: Some(id), json })),
                     Err(error) => format!("schema {id}: {error}"),
                 },
             };
@@ -246,7 +246,7 @@ impl Sink for Decoder<'_> {
     }
 
     async fn flush(&mut self) -> Result<()> {
-        Ok(io::Write::flush(&mut self.printer.out)?)
+        Ok(self.printer.flush().await?)
     }
 }
 
@@ -292,8 +292,14 @@ mod tests {
         }));
         let file = tempfile::NamedTempFile::new().unwrap();
         let (out, form) = (Box::new(file.reopen().unwrap()), RecordFormat::Json);
-        let printer =
-            Printer { out, is_terminal, form, filter: Filter::default(), remaining: None };
+        let printer = Printer {
+            out,
+            pipe: None,
+            is_terminal,
+            form,
+            filter: Filter::default(),
+            remaining: None,
+        };
         let arguments = DecodeArguments { decode: true, decode_key: true, ..flags };
         let mut decoder = Decoder::new(&arguments, Some(client), printer)?;
         let mut batch = BatchBuilder::new(BatchOptions::default());

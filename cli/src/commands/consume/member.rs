@@ -4,6 +4,7 @@
 //! running application's group.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use barnabas_client::cluster::{ClassicMember, ClientError, CommittedOffset};
@@ -18,6 +19,8 @@ use crate::text::print_note;
 /// The interval of heartbeats and commits.
 const INTERVAL: Duration = Duration::from_secs(2);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the reader of a pipe has to take the printed records after a signal.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 type ClientResult = std::result::Result<(), ClientError>;
 
@@ -49,10 +52,20 @@ pub(super) async fn run(
     let mut member = Member { reader, group, commits, committed: Offsets::new() };
     let outcome = tokio::select! {
         biased;
-        () = interrupts.next() => if reader.ends.is_some() { Err(interrupted()) } else { Ok(()) },
+        () = interrupts.next() => {
+            // The group gets the records again if this fails.
+            let _ = timeout(FLUSH_TIMEOUT, reader.flush(output)).await;
+            if reader.ends.is_some() { Err(interrupted()) } else { Ok(()) }
+        }
         outcome = Box::pin(member.consume(output)) => outcome,
         () = stop => Ok(()),
     };
+    if matches!(&outcome, Err(Error::Write(error)) if error.kind() == ErrorKind::BrokenPipe) {
+        print_note(&format!(
+            "the output was closed, so {name} may get the last records again: use --max to stop \
+             after a number of records"
+        ));
+    }
     let closed = tokio::select! {
         closed = Box::pin(member.close()) => closed.map_err(Error::from),
         () = interrupts.another() => Err(interrupted()),
@@ -79,6 +92,10 @@ impl Member<'_> {
             tokio::select! {
                 outcome = Box::pin(reader.read(&from, output)) => return outcome,
                 ended = Box::pin(self.keep_alive()) => tolerate_rebalance(ended)?,
+            }
+            reader.flush(output).await?;
+            if output.is_full() {
+                return Ok(());
             }
             tolerate_rebalance(self.commit().await)?;
         }

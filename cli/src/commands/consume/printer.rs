@@ -1,6 +1,7 @@
 //! Prints consumed records.
 
 use std::io::{self, Write};
+use std::mem;
 use std::ops::ControlFlow;
 
 use barnabas_records::Record;
@@ -9,6 +10,7 @@ use barnabas_schema::framing::SchemaId;
 use serde_json::Value;
 
 use super::filter::Filter;
+use super::pipe::Pipe;
 use super::template::Template;
 use crate::envelope;
 use crate::registry::Part;
@@ -27,6 +29,8 @@ pub(super) enum RecordFormat {
 /// Filters, formats and writes records.
 pub(super) struct Printer {
     pub out: Box<dyn Write>,
+    /// Set if `out` is a pipe, and offsets are committed.
+    pub pipe: Option<Pipe>,
     pub is_terminal: bool,
     pub form: RecordFormat,
     pub filter: Filter,
@@ -35,26 +39,10 @@ pub(super) struct Printer {
 }
 
 /// A decoded key or value.
-pub(super) enum Decoded {
-    Registered(SchemaId, barnabas_schema::Decoded),
-    Local(Json),
-}
-
-impl Decoded {
-    fn json(&self) -> &Json {
-        match self {
-            Self::Registered(_, decoded) => &decoded.value,
-            Self::Local(json) => json,
-        }
-    }
-
-    /// Escapes decimal bytes that `produce` would take for a quoted number.
-    fn escape(&self, text: String) -> String {
-        match self {
-            Self::Registered(_, decoded) => decoded.escape(text),
-            Self::Local(_) => text,
-        }
-    }
+pub(super) struct Decoded {
+    /// `None` for a local schema.
+    pub id: Option<SchemaId>,
+    pub json: Json,
 }
 
 impl Printer {
@@ -68,7 +56,7 @@ impl Printer {
     ) -> io::Result<ControlFlow<()>> {
         let text = |part: Part| {
             let (_, found) = decoded.iter().find(|it| it.0 == part)?;
-            Some(found.escape(found.json().to_string()))
+            Some(format!("{:#}", found.json))
         };
         let (key, value) = (text(Part::Key), text(Part::Value));
         let record = &mut record.clone();
@@ -77,33 +65,42 @@ impl Printer {
         if !self.filter.matches_text(record) {
             return Ok(ControlFlow::Continue(()));
         }
-        match &self.form {
+        let mut text = match &self.form {
             RecordFormat::Json => {
                 let json = envelope::to_json(topic, partition, record);
                 let json = if decoded.is_empty() {
                     json.to_string()
                 } else {
-                    let text = embed(json, decoded).to_string();
-                    decoded.iter().fold(text, |text, (_, it)| it.escape(text))
+                    format!("{:#}", embed(json, decoded))
                 };
-                writeln!(self.out, "{}", printable_json(&json))?;
+                (printable_json(&json) + "\n").into_bytes()
             }
             RecordFormat::Yaml => {
                 let json = embed(envelope::to_json(topic, partition, record), decoded);
-                let item = Value::Array(vec![json.to_value()]);
-                self.out.write_all(yaml::text(&item).as_bytes())?;
+                yaml::text(&Value::Array(vec![json.to_value()])).into_bytes()
             }
             RecordFormat::Template(template) => {
-                let text = template.fill(topic, partition, record, self.is_terminal);
-                self.out.write_all(&text)?;
+                template.fill(topic, partition, record, self.is_terminal)
             }
+        };
+        if let Some(pipe) = self.pipe.as_mut().filter(|_| !text.is_empty()) {
+            mem::swap(&mut pipe.last, &mut text);
         }
+        self.out.write_all(&text)?;
         self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));
         Ok(if self.remaining == Some(0) {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())
         })
+    }
+
+    /// Returns when the printed records may be committed. Safe to cancel and repeat.
+    pub(super) async fn flush(&mut self) -> io::Result<()> {
+        match &mut self.pipe {
+            Some(pipe) => pipe.hand_over(&mut self.out).await,
+            None => self.out.flush(),
+        }
     }
 }
 
@@ -112,8 +109,8 @@ fn embed(envelope: Value, decoded: &[(Part, Decoded)]) -> Json {
     let mut envelope = Json::from(envelope);
     if let Json::Object(members) = &mut envelope {
         for (part, decoded) in decoded {
-            members.insert(part.name().to_owned(), decoded.json().clone());
-            if let Decoded::Registered(id, _) = decoded {
+            members.insert(part.name().to_owned(), decoded.json.clone());
+            if let Some(id) = &decoded.id {
                 let id = match id {
                     SchemaId::Id(id) => Json::from(*id),
                     SchemaId::Guid(_) => Json::from(Value::String(id.to_string())),

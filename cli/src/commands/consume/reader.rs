@@ -48,12 +48,13 @@ pub(super) struct Reader<'a> {
     pub ends: Option<Ends>,
     /// The offsets after the records that the output has flushed.
     pub written: RefCell<Offsets>,
+    /// The offsets after the records that the output has got since.
+    buffered: RefCell<Offsets>,
 }
 
 struct Tracker<'a, O> {
     output: &'a mut O,
-    buffered: Offsets,
-    written: &'a RefCell<Offsets>,
+    reader: &'a Reader<'a>,
     /// The record to deliver again.
     deferred: Option<(Partition, i64)>,
 }
@@ -92,7 +93,15 @@ impl<'a> Reader<'a> {
             let found = await_ends(cluster, &metadata, &all, until, isolation, transaction_wait);
             ends = Some(Box::pin(found).await?);
         }
-        Ok(Self { cluster, selection, starts, ends, written: RefCell::default() })
+        let (written, buffered) = Default::default();
+        Ok(Self { cluster, selection, starts, ends, written, buffered })
+    }
+
+    /// Flushes `output`, which may wait for its own reader. Also completes a cancelled `read`.
+    pub(super) async fn flush(&self, output: &mut impl Output) -> Result<()> {
+        output.flush().await?;
+        self.written.borrow_mut().extend(self.buffered.take());
+        Ok(())
     }
 
     /// Reads the partitions in `from` until they end or the output is full. Safe to cancel.
@@ -110,8 +119,7 @@ impl<'a> Reader<'a> {
         for (partition, offset) in from {
             fetcher.assign(partition.clone(), *offset, end(partition));
         }
-        let (buffered, written) = (Offsets::new(), &self.written);
-        let mut tracker = Tracker { output, buffered, written, deferred: None };
+        let mut tracker = Tracker { output, reader: self, deferred: None };
         loop {
             fetcher.run(&mut tracker).await?;
             let Some((partition, offset)) = tracker.deferred.take() else { return Ok(()) };
@@ -141,12 +149,10 @@ impl<O: Output> Sink for Tracker<'_, O> {
     }
 
     fn on_progress(&mut self, partition: &Partition, next: i64) {
-        self.buffered.insert(partition.clone(), next);
+        self.reader.buffered.borrow_mut().insert(partition.clone(), next);
     }
 
     async fn flush(&mut self) -> Result<()> {
-        self.output.flush().await?;
-        self.written.borrow_mut().extend(std::mem::take(&mut self.buffered));
-        Ok(())
+        self.reader.flush(self.output).await
     }
 }

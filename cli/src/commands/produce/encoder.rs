@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use barnabas_registry_client::{RegistryClient, Version};
 use barnabas_schema::framing::{self, SchemaId};
-use barnabas_schema::{DataErrorKind, Format, Json, Schema};
+use barnabas_schema::{DataErrorKind, DecimalBytes, Format, Json, Schema};
 use clap::Args;
 
 use crate::error::{Error, Result};
 use crate::registry::{Part, SchemaCache, dependencies, parse, read_version, split_version};
 
 const ARRAY_HINT: &str = "; if this is an array of records, split it with `jq -c '.[]'`";
-const DECIMAL_HINT: &str = "; if the string is Avro's byte encoding, use --decimal-bytes";
+const DECIMAL_HINT: &str = "; if the string is the encoded value, use --decimal-bytes";
 
 #[derive(Debug, Args)]
 pub(crate) struct EncodeArguments {
@@ -31,7 +31,7 @@ pub(crate) struct EncodeArguments {
     /// Protobuf message of the keys (default: the first in the schema).
     #[arg(long, value_name = "NAME", requires = "encode_key")]
     key_message: Option<String>,
-    /// Read every string for an Avro decimal as its bytes, even "19.99" or beyond the precision.
+    /// Read every string for a decimal as its bytes, even "19.99", and do not check Avro's UUIDs.
     #[arg(long)]
     decimal_bytes: bool,
 }
@@ -98,17 +98,18 @@ impl Encoder {
     /// Converts JSON text to Confluent's wire format.
     pub(super) fn encode(&self, text: &[u8]) -> std::result::Result<Vec<u8>, String> {
         let (part, id) = (self.part.name(), self.id);
-        let json = Json::from_slice(text).map_err(|error| {
+        let json = Json::from_input(text).map_err(|error| {
             let hint = match text.trim_ascii() {
                 [b'{'] => "; use `jq -c` or --file for JSON that spans lines",
                 [b'['] => ARRAY_HINT,
                 [b'{' | b'[' | b'"', ..] => "",
+                [b'-' | b'0'..=b'9', rest @ ..] if rest.contains(&b',') => "",
                 _ => "; a string needs double quotes",
             };
             format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
         })?;
-        let source = (!self.decimal_bytes).then_some(text);
-        let payload = self.schema.encode_typed(&json, self.message.as_deref(), source);
+        let decimals = if self.decimal_bytes { DecimalBytes::Any } else { DecimalBytes::Typed };
+        let payload = self.schema.encode_as(&json, self.message.as_deref(), decimals);
         let payload = payload.map_err(|error| {
             let hint = match json.as_array() {
                 _ if error.kind == DataErrorKind::DecimalBytes => DECIMAL_HINT,
@@ -178,7 +179,9 @@ mod tests {
     fn rejects_quoted_decimals_unless_bytes_are_meant() {
         let schema = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
         assert_eq!(value(schema, false, "19.99"), Ok(Some(framing::frame(1, b"\x07\xcf"))));
-        assert!(value(schema, false, r#""19.99""#).unwrap_err().contains("--decimal-bytes"));
+        for text in [r#""19.99""#, r#""20""#, r#""n/a""#] {
+            assert!(value(schema, false, text).unwrap_err().contains("--decimal-bytes"));
+        }
         let bytes = framing::frame(1, b"19.99");
         assert_eq!(value(schema, true, r#"{"value":"19\u002e99"}"#), Ok(Some(bytes.clone())));
         let encoder = Encoder { decimal_bytes: true, ..encoder(schema) };

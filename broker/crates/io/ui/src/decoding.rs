@@ -156,7 +156,7 @@ impl Decoder {
             return Err("Too large: use barnabas consume --decode.".to_owned());
         }
         let decoded = match form {
-            Form::Displayed => schema.decode_as(payload, LogicalTypes::Readable).map(|it| it.value),
+            Form::Displayed => schema.decode_as(payload, LogicalTypes::Readable),
             Form::Declared => schema.decode_declared(payload),
         };
         decoded.map(|it| it.to_string().into_bytes()).map_err(|error| error.to_string())

@@ -18,7 +18,7 @@ mod validate;
 use self::model::{Kind, Model};
 use self::validate::Validator;
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{Decoded, LogicalTypes};
+use crate::decoded::{DecimalBytes, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::format::Dependency;
 use crate::memory;
@@ -91,24 +91,23 @@ impl ParsedSchema for AvroSchema {
     }
 
     fn encode(&self, value: &Json, _: Option<&str>) -> Result<Vec<u8>, DataError> {
-        encode::encode(&self.model, value, encode::DecimalBytes::WithinPrecision)
+        encode::encode(&self.model, value, DecimalBytes::Encoded)
     }
 
-    fn encode_typed(
+    fn encode_as(
         &self,
         value: &Json,
         _: Option<&str>,
-        source: Option<&[u8]>,
+        decimals: DecimalBytes,
     ) -> Result<Vec<u8>, DataError> {
-        let decimals = source.map_or(encode::DecimalBytes::Any, encode::DecimalBytes::Typed);
         encode::encode(&self.model, value, decimals)
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
-        Ok(self.decode_as(payload, LogicalTypes::Raw)?.value)
+        self.decode_as(payload, LogicalTypes::Raw)
     }
 
-    fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Decoded, DataError> {
+    fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Json, DataError> {
         decode::decode(&self.model, payload, form)
     }
 

@@ -34,7 +34,7 @@ pub struct DataError {
 /// The cause of a [`DataError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DataErrorKind {
-    /// A string was rejected as the bytes of an Avro decimal.
+    /// A string was rejected as the raw form of a decimal or another logical type.
     DecimalBytes,
     /// The Protobuf schema lacks the message that the caller selected.
     UnknownMessage,

@@ -136,7 +136,12 @@ impl ParsedSchema for JsonSchema {
 
     fn encode(&self, value: &Json, _message: Option<&str>) -> Result<Vec<u8>, DataError> {
         let payload = value.to_string().into_bytes();
-        self.validate(&payload)?;
+        self.validate(&payload).map_err(|mut error| {
+            if error.message.ends_with("found string") {
+                error.message.push_str(": write the value without quotes, or omit a missing one");
+            }
+            error
+        })?;
         Ok(payload)
     }
 

@@ -18,7 +18,7 @@ mod schema;
 mod tree;
 
 pub use compatibility::{Incompatibility, Policy};
-pub use decoded::{Decoded, LogicalTypes};
+pub use decoded::{DecimalBytes, LogicalTypes};
 pub use error::{DataError, DataErrorKind, SchemaError};
 pub use format::{Dependency, Format};
 pub use schema::Schema;

@@ -13,7 +13,7 @@ impl Json {
         match self {
             Self::Null | Self::Bool(_) => 0,
             Self::Number(number) => text(number.as_str()),
-            Self::String(string) => block(string.capacity()),
+            Self::String(string) | Self::Escaped(string) => block(string.capacity()),
             Self::Array(items) => list(items, Self::retained_bytes),
             Self::Object(members) => object(members),
         }

@@ -1,10 +1,9 @@
 //! The interface that each format implements.
 
 use std::any::Any;
-use std::collections::BTreeSet;
 
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{Decoded, LogicalTypes};
+use crate::decoded::{DecimalBytes, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::tree::Json;
 
@@ -70,17 +69,17 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError>;
 
-    fn encode_typed(
+    fn encode_as(
         &self,
         value: &Json,
         message: Option<&str>,
-        _source: Option<&[u8]>,
+        _decimals: DecimalBytes,
     ) -> Result<Vec<u8>, DataError> {
         self.encode(value, message)
     }
 
-    fn decode_as(&self, payload: &[u8], _form: LogicalTypes) -> Result<Decoded, DataError> {
-        Ok(Decoded { value: self.decode(payload)?, ambiguous: BTreeSet::new() })
+    fn decode_as(&self, payload: &[u8], _form: LogicalTypes) -> Result<Json, DataError> {
+        self.decode(payload)
     }
 
     fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {

@@ -18,6 +18,7 @@ mod scanner;
 mod tests;
 mod to_descriptor;
 mod tree;
+mod typed;
 mod validate;
 mod well_known;
 
@@ -29,6 +30,7 @@ use prost_reflect::{FileDescriptor, MessageDescriptor};
 use self::tree::{File, qualify};
 use self::validate::Layouts;
 use crate::compatibility::{Incompatibility, Policy};
+use crate::decoded::DecimalBytes;
 use crate::error::{DataError, DataErrorKind, SchemaError, excerpt};
 use crate::format::Dependency;
 use crate::limits::SCHEMA_BYTES_MAX;
@@ -167,6 +169,18 @@ impl ParsedSchema for ProtobufSchema {
 
     fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError> {
         encode::encode(&self.layouts, &self.message(message)?, value)
+    }
+
+    fn encode_as(
+        &self,
+        value: &Json,
+        message: Option<&str>,
+        decimals: DecimalBytes,
+    ) -> Result<Vec<u8>, DataError> {
+        if decimals == DecimalBytes::Typed {
+            typed::check(&self.message(message)?, value)?;
+        }
+        self.encode(value, message)
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::avro::AvroSchema;
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{Decoded, LogicalTypes};
+use crate::decoded::{DecimalBytes, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::format::{Dependency, Format};
 use crate::json::JsonSchema;
@@ -175,25 +175,23 @@ impl Schema {
         self.parsed.encode(value, message)
     }
 
-    /// Decodes `payload` into the format's JSON encoding.
+    /// Decodes `payload` into the format's JSON encoding. Print it with `{:#}` to encode it again.
     pub fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
         self.parsed.decode(payload)
     }
 
-    /// Like [`Self::encode`], for input that a person may have typed. Rejects a quoted Avro decimal
-    /// such as `"19.99"`, unless `source`, the JSON text that contains `value`, escapes its point.
-    /// Without `source`, every such string is taken as bytes, even beyond the precision.
-    pub fn encode_typed(
+    /// Like [`Self::encode`], with another rule than [`DecimalBytes::Encoded`].
+    pub fn encode_as(
         &self,
         value: &Json,
         message: Option<&str>,
-        source: Option<&[u8]>,
+        decimals: DecimalBytes,
     ) -> Result<Vec<u8>, DataError> {
-        self.parsed.encode_typed(value, message, source)
+        self.parsed.encode_as(value, message, decimals)
     }
 
     /// Like [`Self::decode`], with Avro's logical types in the given `form`.
-    pub fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Decoded, DataError> {
+    pub fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Json, DataError> {
         self.parsed.decode_as(payload, form)
     }
 

@@ -28,6 +28,9 @@ pub enum Json {
     Number(Number),
     /// A string.
     String(String),
+    /// A string with escapes that no JSON library writes by itself, which tell a decimal's bytes
+    /// from text. Only [`Json::from_input`] and decoding create it, and only `{:#}` keeps them.
+    Escaped(String),
     /// An array.
     Array(Vec<Json>),
     /// An object.
@@ -67,7 +70,7 @@ impl Json {
 
     /// The text, if this is a string.
     pub fn as_str(&self) -> Option<&str> {
-        if let Self::String(text) = self { Some(text) } else { None }
+        if let Self::String(text) | Self::Escaped(text) = self { Some(text) } else { None }
     }
 
     /// The items, if this is an array.
@@ -86,7 +89,7 @@ impl Json {
             Self::Null => "null",
             Self::Bool(_) => "boolean",
             Self::Number(_) => "number",
-            Self::String(_) => "string",
+            Self::String(_) | Self::Escaped(_) => "string",
             Self::Array(_) => "array",
             Self::Object(_) => "object",
         }

@@ -107,6 +107,23 @@ fn import_keeps_ids_and_rejects_conflicts() {
 }
 
 #[test]
+fn rejects_changed_time_unit_only_in_new_versions() {
+    let time = |unit: &str| {
+        let kind = json!({"type": "long", "logicalType": format!("timestamp-{unit}")});
+        json!({"type": "record", "name": "R", "fields": [{"name": "at", "type": kind}]}).to_string()
+    };
+    let mut registry = Registry::default();
+    registry.change(|it| set_mode(it, "", Mode::Import, false)).unwrap();
+    for (id, unit) in [(1, "millis"), (2, "micros")] {
+        assert_eq!(registry.post("a", json!({"schema": time(unit), "id": id})), Ok((id, id)));
+    }
+    registry.change(|it| delete_mode(it, "", false)).unwrap();
+    assert_eq!(registry.register("a", &time("millis")), Ok((1, 1)));
+    assert_eq!(registry.post("b", referrer(2)), Ok((3, 1)));
+    assert_eq!(registry.register("a", &time("nanos")), Err(Code::Incompatible));
+}
+
+#[test]
 fn read_only_mode_still_returns_registered_schemas() {
     let mut registry = Registry::default();
     registry.register("a", &record("a")).unwrap();

@@ -3,7 +3,7 @@
 use barnabas_client::cluster::Partitioner;
 use barnabas_runtime::machine;
 use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
-use barnabas_schema::{Format, Json, Schema};
+use barnabas_schema::{DecimalBytes, Format, Json, Schema};
 use barnabas_wire::ErrorCode;
 use futures::channel::oneshot;
 use serde::{Deserialize, Serialize};
@@ -195,8 +195,8 @@ fn encode(schema: &Schema, text: &[u8], message: Option<&str>) -> Result<Vec<u8>
     if message.is_some() && schema.format() != Format::Protobuf {
         return Err("the schema is not Protobuf: omit the message name".to_owned());
     }
-    let json = Json::from_slice(text).map_err(|error| error.to_string())?;
-    schema.encode_typed(&json, message, Some(text)).map_err(|error| error.to_string())
+    let json = Json::from_input(text).map_err(|error| error.to_string())?;
+    schema.encode_as(&json, message, DecimalBytes::Typed).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -223,10 +223,14 @@ mod tests {
     }
 
     #[test]
-    fn rejects_quoted_decimals() {
+    fn rejects_text_for_decimals() {
         let text = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
         let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
         assert_eq!(encode(&schema, b"19.99", None).unwrap(), b"\x07\xcf");
-        assert!(encode(&schema, br#""19.99""#, None).is_err());
+        assert_eq!(encode(&schema, br#""\u00320""#, None).unwrap(), b"20");
+        for text in ["19.99", "20", "n/a", ""] {
+            let error = encode(&schema, format!("{text:?}").as_bytes(), None).unwrap_err();
+            assert!(error.contains("write a JSON number"), "{error}");
+        }
     }
 }

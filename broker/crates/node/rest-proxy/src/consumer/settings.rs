@@ -47,8 +47,8 @@ impl NewInstance {
         let format = self.format.as_deref().map_or(Some(Embedded::Binary), Embedded::from_name);
         let format =
             format.ok_or_else(|| error(&format!("'format' must be {}", Embedded::NAMES)))?;
-        let mut read =
-            ReadOptions::new(format, isolation(self.isolation.as_deref()).map_err(error)?);
+        let level = self.isolation.as_deref().unwrap_or("read_uncommitted");
+        let mut read = ReadOptions::new(format, isolation(level).map_err(error)?);
         let min_bytes = scalar::<i32>(self.min_bytes.as_ref(), "fetch.min.bytes", "an integer")?;
         if let Some(bytes @ 1..) = min_bytes {
             read.min_bytes = bytes.unsigned_abs() as usize;

@@ -18,7 +18,7 @@ pub(super) type Header = (String, Option<Vec<u8>>);
 
 pub(super) fn parse(text: &[u8]) -> Result<Json> {
     check_json(text)?;
-    Json::from_slice(text)
+    Json::from_input(text)
         .map_err(|error| ApiError::new(400, format!("The request body is not valid JSON: {error}")))
 }
 

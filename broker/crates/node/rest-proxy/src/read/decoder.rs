@@ -280,7 +280,7 @@ fn agree(earlier: Option<Result<String>>, next: Result<String>) -> Result<Result
 }
 
 fn to_text(json: &Json) -> Result<String> {
-    let text = json.to_string();
+    let text = format!("{json:#}");
     check_size(text.len())?;
     Ok(text)
 }

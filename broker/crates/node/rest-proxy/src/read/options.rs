@@ -56,10 +56,10 @@ impl ReadOptions {
 }
 
 /// Parses `isolation.level`.
-pub(crate) fn isolation(level: Option<&str>) -> Result<Isolation, &'static str> {
+pub(crate) fn isolation(level: &str) -> Result<Isolation, &'static str> {
     match level {
-        None | Some("read_uncommitted") => Ok(Isolation::Uncommitted),
-        Some("read_committed") => Ok(Isolation::Committed),
-        Some(_) => Err("'isolation.level' must be read_committed or read_uncommitted"),
+        "read_uncommitted" => Ok(Isolation::Uncommitted),
+        "read_committed" => Ok(Isolation::Committed),
+        _ => Err("'isolation.level' must be read_committed or read_uncommitted"),
     }
 }

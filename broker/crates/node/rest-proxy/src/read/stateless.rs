@@ -18,7 +18,8 @@ const NEXT_OFFSET: HeaderName = HeaderName::from_static("kafka-next-offset");
 pub(crate) async fn by_offset(ctx: Context<'_>, topic: &str, index: i32) -> Result<ApiResponse> {
     let query = ctx.request.parameters()?;
     let format = Embedded::accepted(ctx.request).first().copied().unwrap_or(Embedded::Binary);
-    let isolation = isolation(query.get("isolation.level")).map_err(|it| ApiError::new(400, it))?;
+    let level = query.get("isolation.level").unwrap_or("read_committed");
+    let isolation = isolation(level).map_err(|it| ApiError::new(400, it))?;
     let options = ReadOptions::new(format, isolation).with_query(&query)?;
     let partition = (topic.to_owned(), index);
     metadata::check_readable(ctx, std::slice::from_ref(&partition)).await?;

@@ -143,3 +143,9 @@ fn truncated() -> DataError {
 fn error(message: &str) -> DataError {
     DataError::new(message)
 }
+
+/// The bytes that a string stands for in the JSON encoding.
+pub(super) fn latin1(text: &str) -> Result<Vec<u8>> {
+    let bytes: Option<_> = text.chars().map(|it| u8::try_from(it).ok()).collect();
+    bytes.ok_or_else(|| DataError::new("write each byte as one character from U+0000 to U+00FF"))
+}

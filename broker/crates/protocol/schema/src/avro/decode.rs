@@ -1,16 +1,13 @@
 //! Converts a payload to Avro's JSON encoding.
 
-use std::collections::BTreeSet;
-
 use super::binary::{OutputSize, Reader, Result, check_depth};
-use super::logical::{DecimalType, TemporalType};
+use super::logical::{DecimalType, TemporalType, check_string};
 use super::model::{Kind, Model, TypeId};
-use crate::decoded::{Decoded, LogicalTypes, is_quoted_decimal};
+use crate::decoded::{DecimalBytes, LogicalTypes};
 use crate::tree::{Json, Object};
 
-pub(super) fn decode(model: &Model, payload: &[u8], form: LogicalTypes) -> Result<Decoded> {
-    let mut decoder = Decoder::new(model, Some(form));
-    Ok(Decoded { value: decoder.root(payload)?, ambiguous: decoder.ambiguous })
+pub(super) fn decode(model: &Model, payload: &[u8], form: LogicalTypes) -> Result<Json> {
+    Decoder::new(model, Some(form)).root(payload)
 }
 
 pub(super) fn decode_untagged(model: &Model, payload: &[u8]) -> Result<Json> {
@@ -31,18 +28,11 @@ struct Decoder<'a> {
     /// `None` only measures: arrays and strings stay empty, and objects drop their members.
     form: Option<LogicalTypes>,
     tags_unions: bool,
-    ambiguous: BTreeSet<String>,
 }
 
 impl<'a> Decoder<'a> {
     fn new(model: &'a Model, form: Option<LogicalTypes>) -> Self {
-        Self {
-            model,
-            size: OutputSize::default(),
-            form,
-            tags_unions: true,
-            ambiguous: BTreeSet::new(),
-        }
+        Self { model, size: OutputSize::default(), form, tags_unions: true }
     }
 
     fn root(&mut self, payload: &[u8]) -> Result<Json> {
@@ -66,7 +56,7 @@ impl<'a> Decoder<'a> {
             Kind::Double => reader.array().map(|bytes| f64::from_le_bytes(bytes).into()),
             Kind::Bytes => self.bytes(id, reader.bytes()?),
             Kind::Fixed(size) => self.bytes(id, reader.fixed(*size)?),
-            Kind::String => self.text(reader.string()?).map(Json::from),
+            Kind::String => self.text(reader.string()?).map(|it| self.string(id, it)),
             Kind::Enum { symbols, .. } => {
                 self.text(&symbols[reader.index(symbols.len())?]).map(Json::from)
             }
@@ -150,15 +140,17 @@ impl<'a> Decoder<'a> {
     fn bytes(&mut self, id: TypeId, bytes: &[u8]) -> Result<Json> {
         self.size.add(2 * bytes.len())?;
         let Some(form) = self.form else { return Ok("".into()) };
-        let text: String = bytes.iter().copied().map(char::from).collect();
-        if let Some(decimal) = DecimalType::of(&self.model[id]) {
-            if form == LogicalTypes::Readable
-                && let Some(number) = decimal.decode(bytes)
-            {
-                return self.size.add(decimal.scale).map(|()| number);
-            }
-            self.ambiguous.extend(is_quoted_decimal(&text).then(|| text.clone()));
+        if form == LogicalTypes::Readable
+            && let Some(decimal) = DecimalType::of(&self.model[id])
+            && let Some(number) = decimal.decode(bytes)
+        {
+            return self.size.add(decimal.scale).map(|()| number);
         }
-        Ok(Json::String(text))
+        Ok(self.string(id, bytes.iter().copied().map(char::from).collect()))
+    }
+
+    fn string(&self, id: TypeId, text: String) -> Json {
+        let check = |_| check_string(&self.model[id], &text, DecimalBytes::Typed).err();
+        if self.form.and_then(check).is_some() { Json::Escaped(text) } else { Json::String(text) }
     }
 }

@@ -4,42 +4,23 @@
 //! `{"type": value}` tag if it matches only one branch. Decimals may be numbers, and dates and
 //! times may be ISO 8601 text.
 
-use std::collections::BTreeSet;
 use std::str::FromStr;
 
-use super::binary::{OutputSize, Reader, Result, check_depth, put_long};
-use super::logical::{DecimalType, TemporalType};
+use super::binary::{OutputSize, Reader, Result, check_depth, latin1, put_long};
+use super::logical::{DecimalType, TemporalType, check_string};
 use super::model::{Fields, Kind, Model, TypeId};
-use crate::decoded::{escaped_decimals, is_quoted_decimal};
-use crate::error::{DataError, DataErrorKind, excerpt};
+use crate::decoded::DecimalBytes;
+use crate::error::{DataError, excerpt};
 use crate::limits::DECODED_BYTES_MAX;
 use crate::tree::{Json, Number, Object};
 
 /// Charged per value, to also bound values that produce no output and failed union branches.
 const VALUE_COST_BYTES: usize = 32;
-const QUOTED_DECIMAL: &str =
-    "a quoted decimal would be read as bytes, which are another number: remove the quotes";
 
-/// Which strings are accepted as the bytes of a decimal.
-#[derive(Clone, Copy)]
-pub(super) enum DecimalBytes<'a> {
-    Any,
-    WithinPrecision,
-    /// Also rejects quoted decimals, unless this JSON text escapes their point.
-    Typed(&'a [u8]),
-}
-
-pub(super) fn encode(model: &Model, value: &Json, decimals: DecimalBytes<'_>) -> Result<Vec<u8>> {
+pub(super) fn encode(model: &Model, value: &Json, decimals: DecimalBytes) -> Result<Vec<u8>> {
     let (out, size) = Default::default();
-    let mut encoder = Encoder {
-        model,
-        out,
-        size,
-        is_in_default: false,
-        has_readable: false,
-        decimals,
-        escaped: None,
-    };
+    let mut encoder =
+        Encoder { model, out, size, is_in_default: false, has_readable: false, decimals };
     encoder.value(model.root, value, 0)?;
     if model.is_raw_bytes() {
         return Reader(&encoder.out).bytes().map(Vec::from);
@@ -68,9 +49,7 @@ struct Encoder<'a> {
     is_in_default: bool,
     /// Whether the current union branch contains the readable form of a logical type.
     has_readable: bool,
-    decimals: DecimalBytes<'a>,
-    /// The strings with an escaped point in the typed text, collected on first use.
-    escaped: Option<BTreeSet<String>>,
+    decimals: DecimalBytes,
 }
 
 impl Encoder<'_> {
@@ -91,7 +70,7 @@ impl Encoder<'_> {
                 })
             }
             (kind, _) if kind.has_json_type_of(value) => {
-                self.check_decimal_bytes(id, value)?;
+                self.check_string(id, value)?;
                 self.scalar(kind, value)
             }
             _ => self.readable(id, value),
@@ -117,7 +96,7 @@ impl Encoder<'_> {
                     self.bytes(&bytes);
                 }
             }
-            (Json::String(text), _, Some(temporal)) => {
+            (Json::String(text) | Json::Escaped(text), _, Some(temporal)) => {
                 self.size.add(text.len())?;
                 put_long(&mut self.out, temporal.encode(text)?);
             }
@@ -129,26 +108,20 @@ impl Encoder<'_> {
     fn is_readable(&self, id: TypeId, value: &Json) -> bool {
         match value {
             Json::Number(_) => DecimalType::of(&self.model[id]).is_some(),
-            Json::String(_) => TemporalType::of(&self.model[id]).is_some(),
+            Json::String(_) | Json::Escaped(_) => TemporalType::of(&self.model[id]).is_some(),
             _ => false,
         }
     }
 
-    /// Defaults and escaped output are exempt: the user did not write them.
-    fn check_decimal_bytes(&mut self, id: TypeId, value: &Json) -> Result<()> {
-        let decimal = DecimalType::of(&self.model[id]).filter(|_| !self.is_in_default);
-        let Some((decimal, text)) = decimal.zip(value.as_str()) else { return Ok(()) };
-        self.size.add(text.len())?;
-        match self.decimals {
-            DecimalBytes::Any => Ok(()),
-            DecimalBytes::Typed(source) if is_quoted_decimal(text) => {
-                let escaped = self.escaped.get_or_insert_with(|| escaped_decimals(source));
-                escaped
-                    .get(text)
-                    .map(drop)
-                    .ok_or_else(|| DataErrorKind::DecimalBytes.with(QUOTED_DECIMAL))
+    /// Defaults and escaped strings are exempt.
+    fn check_string(&mut self, id: TypeId, value: &Json) -> Result<()> {
+        let schema = &self.model.types[id];
+        match value {
+            Json::String(text) if !self.is_in_default && schema.logical_type().is_some() => {
+                self.size.add(text.len())?;
+                check_string(schema, text, self.decimals)
             }
-            _ => latin1(text).map_or(Ok(()), |bytes| decimal.check_precision(&bytes)),
+            _ => Ok(()),
         }
     }
 
@@ -232,7 +205,7 @@ impl Encoder<'_> {
             self.has_readable = false;
             if let Err(error) = self.branch(branches, index, inner, depth) {
                 // A rejected decimal must not become a map of strings.
-                self.check_decimal_bytes(id, inner)?;
+                self.check_string(id, inner)?;
                 self.size.add(error.path.len() + error.message.len())?;
                 first_error = Some(error);
             } else if self.has_readable && self.model.is_tag_ambiguous(branches, id) {
@@ -273,8 +246,17 @@ impl Encoder<'_> {
                 self.has_readable = had_readable || !is_raw;
                 Ok(())
             }
-            _ => Err(first_error.unwrap_or_else(|| self.unexpected(branches, value))),
+            _ => Err(self.unmatched(branches, value, first_error)),
         }
+    }
+
+    fn unmatched(&self, branches: &[TypeId], value: &Json, first: Option<DataError>) -> DataError {
+        let mut error = first.unwrap_or_else(|| self.unexpected(branches, value));
+        let is_nullable = branches.iter().any(|id| matches!(self.model[*id].kind, Kind::Null));
+        if is_nullable && value.as_str().is_some() {
+            error.message.push_str("; write null for a missing value");
+        }
+        error
     }
 
     /// The branch index and content of a `{"type": value}` object.
@@ -305,9 +287,21 @@ impl Encoder<'_> {
     }
 
     fn unexpected(&self, expected: &[TypeId], value: &Json) -> DataError {
+        let takes = |sample: Json| {
+            let fits = |id| self.model[id].kind.has_json_type_of(&sample);
+            expected.iter().any(|id| fits(*id) || self.is_readable(*id, &sample))
+        };
+        let advice = match value {
+            Json::Null => ": the schema requires a value",
+            Json::Array(_) | Json::Object(_) => "",
+            _ if takes(0.into()) => ": write a number such as 20, without quotes",
+            _ if takes(true.into()) => ": write true or false, without quotes",
+            _ if takes("".into()) => ": put it in double quotes",
+            _ => "",
+        };
         let expected: Vec<_> = expected.iter().map(|id| self.model[*id].label()).collect();
         let (expected, found) = (expected.join(" or "), value.type_name());
-        DataError::new(format!("expected {expected}, found a JSON {found}"))
+        DataError::new(format!("expected {expected}, found a JSON {found}{advice}"))
     }
 }
 
@@ -315,9 +309,4 @@ impl Encoder<'_> {
 fn integer<T: FromStr>(text: &str) -> Option<T> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     whole.parse().ok().filter(|_| fraction.bytes().all(|digit| digit == b'0'))
-}
-
-fn latin1(text: &str) -> Result<Vec<u8>> {
-    let bytes: Option<_> = text.chars().map(|it| u8::try_from(it).ok()).collect();
-    bytes.ok_or_else(|| DataError::new("write each byte as one character from U+0000 to U+00FF"))
 }

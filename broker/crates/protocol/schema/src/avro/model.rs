@@ -176,13 +176,16 @@ impl Kind {
     /// Whether `value` has the JSON type that represents this kind. False for unions.
     pub(super) fn has_json_type_of(&self, value: &Json) -> bool {
         match (self, value) {
-            (Self::Float | Self::Double, Json::String(text)) => {
+            (Self::Float | Self::Double, Json::String(text) | Json::Escaped(text)) => {
                 ["NaN", "Infinity", "-Infinity"].contains(&text.as_str())
             }
             (Self::Null, Json::Null)
             | (Self::Boolean, Json::Bool(_))
             | (Self::Int | Self::Long | Self::Float | Self::Double, Json::Number(_))
-            | (Self::Bytes | Self::String | Self::Enum { .. } | Self::Fixed(_), Json::String(_))
+            | (
+                Self::Bytes | Self::String | Self::Enum { .. } | Self::Fixed(_),
+                Json::String(_) | Json::Escaped(_),
+            )
             | (Self::Array(_), Json::Array(_))
             | (Self::Map(_) | Self::Record(_), Json::Object(_)) => true,
             _ => false,

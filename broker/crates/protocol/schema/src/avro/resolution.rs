@@ -1,7 +1,8 @@
 //! Schema resolution: whether a reader's schema can read all data of a writer's schema.
 //!
-//! Verdicts match Java's `SchemaCompatibility`. For a change inside a union branch, Java only
-//! reports a missing branch; this module reports the field that changed.
+//! Verdicts match Java's `SchemaCompatibility`, which however accepts a changed decimal scale or
+//! time unit (AVRO-2078). For a change inside a union branch, Java only reports a missing branch;
+//! this module reports the field that changed.
 
 mod mismatch;
 
@@ -68,6 +69,9 @@ impl<'a> Resolver<'a> {
                 Ok(can_read)
             }
             (Union(branches), _) => self.any_branch(branches, writer_id, depth + 1),
+            _ if let Some(mismatch) = Mismatch::of_units(reader, writer) => {
+                Ok(self.reject(mismatch))
+            }
             (Array(reader), Array(writer)) | (Map(reader), Map(writer)) => {
                 self.resolve(*reader, *writer, depth + 1)
             }
@@ -89,6 +93,16 @@ impl<'a> Resolver<'a> {
     }
 
     fn any_branch(&mut self, branches: &[TypeId], writer_id: TypeId, depth: usize) -> Verdict {
+        let writer = &self.writer.types[writer_id];
+        if writer.logical_type().is_some() {
+            // A reader prefers the writer's own type to a promotion, whatever its unit.
+            self.budget.spend(branches.len())?;
+            let mut types = branches.iter().map(|id| &self.reader.types[*id]);
+            let same = types.find(|it| it.label() == writer.label());
+            if let Some(mismatch) = same.and_then(|it| Mismatch::of_units(it, writer)) {
+                return Ok(self.reject(mismatch));
+            }
+        }
         let was_probing = std::mem::replace(&mut self.is_probing, true);
         let mut can_read = false;
         for branch in branches {
@@ -101,7 +115,6 @@ impl<'a> Resolver<'a> {
         if can_read || was_probing {
             return Ok(can_read);
         }
-        let writer = &self.writer.types[writer_id];
         let is_counterpart =
             |reader: &Type| reader.kind.name() == writer.kind.name() && names_match(reader, writer);
         match branches.iter().find(|branch| is_counterpart(&self.reader[**branch])) {

@@ -319,7 +319,7 @@ fn weight(value: &Json) -> usize {
     1 + match value {
         Json::Null | Json::Bool(_) => 0,
         Json::Number(number) => number.as_str().len() / 64,
-        Json::String(text) => text.len() / 64,
+        Json::String(text) | Json::Escaped(text) => text.len() / 64,
         Json::Array(items) => items.iter().map(weight).sum(),
         Json::Object(members) => members.iter().map(|(key, it)| key.len() / 64 + weight(it)).sum(),
     }

@@ -10,6 +10,7 @@ use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, ReflectMessage, Value
 use serde::Serialize;
 
 use super::names::camel_case;
+use super::typed::is_ambiguous_decimal;
 use super::validate::{Layout, Layouts};
 use crate::error::DataError;
 use crate::limits::DECODED_BYTES_MAX;
@@ -83,7 +84,12 @@ impl Decoder<'_> {
         for field in
             descriptor.fields().filter(|it| !it.supports_presence() || message.has_field(it))
         {
-            let value = self.value(&message.get_field(&field), &field.kind(), depth)?;
+            let value = match self.value(&message.get_field(&field), &field.kind(), depth)? {
+                Json::String(text) if is_ambiguous_decimal(&descriptor, &text) => {
+                    Json::Escaped(text)
+                }
+                value => value,
+            };
             members.insert((self.name)(&field).to_owned(), value);
         }
         for (field, value) in message.extensions() {

@@ -12,6 +12,16 @@ use crate::tree::{Json, Number};
 
 /// To set a field, prost-reflect visits all fields of its oneof.
 const ONEOF_VISITS_MAX: usize = 64_000_000;
+const PLAIN_NUMBER: &str = ": write a plain number without commas or blanks, or omit the field";
+/// Parts of prost-reflect's errors, and what to do about them.
+const ADVICE: [(&str, &str); 6] = [
+    ("invalid digit", PLAIN_NUMBER),
+    ("from empty string", PLAIN_NUMBER),
+    ("invalid float literal", PLAIN_NUMBER),
+    ("expected a boolean", ": write true or false without quotes, or omit the field"),
+    ("unrecognized enum value", ": write a name that the schema declares, or omit the field"),
+    ("rfc3339", ": write it like 2026-12-31T23:59:00Z, or omit the field"),
+];
 
 pub(super) fn encode(
     layouts: &Layouts,
@@ -93,9 +103,13 @@ fn deserialize(descriptor: &MessageDescriptor, value: &Json) -> Result<DynamicMe
     let input = serde_path_to_error::Deserializer::new(value.to_value(), &mut track);
     let message = DynamicMessage::deserialize(descriptor.clone(), input);
     // The location can contain map keys, so it must stay out of the error's path.
-    message.map_err(|error| match track.path().to_string().as_str() {
-        "." => DataError::shortened(error),
-        location => DataError::shortened(format_args!("{location}: {error}")),
+    message.map_err(|error| {
+        let text = error.to_string();
+        let advice = ADVICE.iter().find(|it| text.contains(it.0)).map_or("", |it| it.1);
+        match track.path().to_string().as_str() {
+            "." => DataError::shortened(format_args!("{text}{advice}")),
+            location => DataError::shortened(format_args!("{location}: {text}{advice}")),
+        }
     })
 }
 

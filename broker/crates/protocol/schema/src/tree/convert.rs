@@ -23,7 +23,7 @@ impl Serialize for Json {
                 (_, Some(value)) => serializer.serialize_u64(value),
                 _ => serializer.serialize_f64(number.as_f64().clamp(f64::MIN, f64::MAX)),
             },
-            Self::String(text) => serializer.serialize_str(text),
+            Self::String(text) | Self::Escaped(text) => serializer.serialize_str(text),
             Self::Array(items) => serializer.collect_seq(items),
             Self::Object(members) => serializer.collect_map(members),
         }

@@ -1,5 +1,6 @@
 //! A depth-limited JSON parser (RFC 8259).
 
+use super::print::is_escaped;
 use super::{Json, Number, Object};
 use crate::error::{DataError, SchemaError};
 use crate::limits::JSON_DEPTH_MAX;
@@ -38,21 +39,28 @@ impl Json {
     /// Parses one document. As in Jackson, a repeated member keeps its first position and its last
     /// value.
     pub fn parse(text: &str) -> Result<Self, JsonError> {
-        Parser { text, position: 0, allows_comments: false }.document()
+        Parser::new(text).document()
     }
 
     /// Like [`Self::parse`], for UTF-8 bytes.
     pub fn from_slice(bytes: &[u8]) -> Result<Self, JsonError> {
-        match str::from_utf8(bytes) {
-            Ok(text) => Self::parse(text),
-            Err(error) => Err(JsonError::after(&bytes[..error.valid_up_to()], "invalid UTF-8")),
-        }
+        Self::parse(utf8(bytes)?)
+    }
+
+    /// Like [`Self::from_slice`], for records to encode. Recognizes [`Self::Escaped`] strings.
+    pub fn from_input(bytes: &[u8]) -> Result<Self, JsonError> {
+        Parser { marks_escapes: true, ..Parser::new(utf8(bytes)?) }.document()
     }
 
     /// Like [`Self::parse`], but skips Java-style comments, as Avro's schema parser does.
     pub fn parse_with_comments(text: &str) -> Result<Self, JsonError> {
-        Parser { text, position: 0, allows_comments: true }.document()
+        Parser { allows_comments: true, ..Parser::new(text) }.document()
     }
+}
+
+fn utf8(bytes: &[u8]) -> Result<&str, JsonError> {
+    str::from_utf8(bytes)
+        .map_err(|it| JsonError::after(&bytes[..it.valid_up_to()], "invalid UTF-8"))
 }
 
 struct Parser<'a> {
@@ -60,9 +68,14 @@ struct Parser<'a> {
     /// Always at a character boundary.
     position: usize,
     allows_comments: bool,
+    marks_escapes: bool,
 }
 
 impl<'a> Parser<'a> {
+    fn new(text: &'a str) -> Self {
+        Self { text, position: 0, allows_comments: false, marks_escapes: false }
+    }
+
     fn document(mut self) -> Result<Json, JsonError> {
         let value = self.value(0)?;
         self.skip_whitespace();
@@ -79,7 +92,14 @@ impl<'a> Parser<'a> {
             Some(b'[' | b'{') if depth == JSON_DEPTH_MAX => {
                 Err(self.error(&format!("nested more than {JSON_DEPTH_MAX} levels deep")))
             }
-            Some(b'"') => self.string().map(Json::String),
+            Some(b'"') => {
+                let (start, text) = (self.position + 1, self.string()?);
+                let spelling = &self.text[start..self.position - 1];
+                let is_marked = self.marks_escapes
+                    && spelling.len() > text.len()
+                    && is_escaped(spelling, &text);
+                Ok(if is_marked { Json::Escaped(text) } else { Json::String(text) })
+            }
             Some(b'-' | b'0'..=b'9') => self.number(),
             _ if self.eat("[") => self.array(depth + 1),
             _ if self.eat("{") => self.object(depth + 1),
@@ -201,10 +221,16 @@ impl<'a> Parser<'a> {
         &self.text[self.position..]
     }
 
-    /// Like [`Self::error`] between tokens, where it names two common mistakes.
+    /// Like [`Self::error`] between tokens, where it names common mistakes.
     fn unexpected(&self, problem: &str) -> JsonError {
         let follows_comma = self.text[..self.position].trim_end().ends_with(',');
+        let is_in_number = matches!(
+            self.text.as_bytes().split_at(self.position),
+            ([.., b'0'..=b'9', b','], [b'0'..=b'9', ..])
+                | ([.., b'0'..=b'9'], [b',', b'0'..=b'9', ..])
+        );
         self.error(match self.rest().as_bytes() {
+            _ if is_in_number => "a number cannot contain a comma: write it like 1234.56",
             [b']' | b'}', ..] if follows_comma => "trailing commas are not allowed",
             [b'/', b'/' | b'*', ..] if !self.allows_comments => "comments are not allowed",
             _ => problem,

@@ -70,3 +70,10 @@ fn names_trailing_commas_and_comments() {
         assert!(Json::parse(text).unwrap_err().to_string().contains(cause), "{text}");
     }
 }
+
+#[test]
+fn names_commas_in_numbers() {
+    for text in ["19,99", r#"{"a":1,234.5}"#] {
+        assert!(Json::parse(text).unwrap_err().to_string().contains("cannot contain a comma"));
+    }
+}

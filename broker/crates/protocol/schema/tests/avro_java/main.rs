@@ -8,7 +8,9 @@ mod oracle;
 
 use std::collections::BTreeMap;
 
-use barnabas_schema::{Dependency, FloatStyle, Format, Json, Policy, Schema, SchemaError};
+use barnabas_schema::{
+    DecimalBytes, Dependency, FloatStyle, Format, Json, Policy, Schema, SchemaError,
+};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
 
@@ -82,7 +84,7 @@ fn check_record(schema: &Schema, java: &Value) {
     let decoded = schema.decode(&payload).unwrap();
     assert_eq!(decoded.to_jackson(FloatStyle::Double), json.to_jackson(FloatStyle::Double));
     // Java generates the bytes of a decimal without regard to its precision.
-    assert_eq!(schema.encode_typed(&json, None, None), Ok(payload), "{schema:?}");
+    assert_eq!(schema.encode_as(&json, None, DecimalBytes::Any), Ok(payload), "{schema:?}");
 }
 
 fn check_damaged(schema: &Schema, payload: &[u8], java_accepts: bool) -> &'static str {

@@ -69,8 +69,9 @@ impl DecimalType {
     }
 
     pub(in crate::avro) fn check_precision(self, bytes: &[u8]) -> Result<()> {
-        let at_least = || digits_within(without_padding(bytes).len() - 1);
-        if digits(bytes).map_or_else(at_least, |it| it.len()) <= self.precision {
+        let size = without_padding(bytes).len();
+        let count = || digits(bytes).map_or_else(|| digits_within(size - 1), |it| it.len());
+        if digits_within(size) < self.precision || count() <= self.precision {
             return Ok(());
         }
         Err(DataErrorKind::DecimalBytes.with(format!(

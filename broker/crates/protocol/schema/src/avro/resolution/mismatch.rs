@@ -1,12 +1,13 @@
 //! Messages and advice for incompatible Avro schemas. Either schema may be the new one.
 
+use crate::avro::logical::unit;
 use crate::avro::model::{Kind, Type};
 use crate::compatibility::Incompatibility;
 use crate::error::excerpt;
 
-#[derive(Clone, Copy)]
 pub(super) enum Mismatch<'a> {
     Type { reader: &'a Type, writer: &'a Type },
+    Unit { reader: String, writer: String },
     Name { reader: &'a str, writer: &'a str },
     Size { reader: usize, writer: usize },
     Symbols(&'a [&'a str]),
@@ -16,6 +17,12 @@ pub(super) enum Mismatch<'a> {
 }
 
 impl Mismatch<'_> {
+    /// Adding or removing a logical type is compatible.
+    pub(super) fn of_units(reader: &Type, writer: &Type) -> Option<Self> {
+        let (reader, writer) = (unit(reader)?, unit(writer)?);
+        (reader != writer).then_some(Self::Unit { reader, writer })
+    }
+
     pub(super) fn at(self, path: String) -> Incompatibility {
         let (kind, message, advice) = match self {
             Self::Type { reader, writer } => (
@@ -30,6 +37,11 @@ impl Mismatch<'_> {
                 } else {
                     "keep the type, or add a field with a new name and a default"
                 },
+            ),
+            Self::Unit { reader, writer } => (
+                "TYPE_MISMATCH",
+                format!("the reader's {reader} would misread the writer's {writer}"),
+                "keep the scale or time unit, or add a field with a new name and a default",
             ),
             Self::Name { reader, writer } => (
                 "NAME_MISMATCH",

@@ -1,14 +1,24 @@
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
+
 use super::{parse, quoted, record};
 use crate::LogicalTypes::{Raw, Readable};
-use crate::{DataError, Json, Schema};
+use crate::{DataError, DataErrorKind, DecimalBytes, Json, Policy, Schema};
 
 fn decimal(precision: usize) -> String {
     format!("{{'type':'bytes','logicalType':'decimal','precision':{precision},'scale':2}}")
 }
 
+fn logical(kind: &str, name: &str) -> String {
+    format!("{{'type':{kind},'logicalType':'{name}'}}")
+}
+
+fn input(text: &str) -> Json {
+    Json::from_input(quoted(text).as_bytes()).unwrap()
+}
+
 fn typed(schema: &Schema, text: &str) -> Result<Vec<u8>, DataError> {
-    let text = quoted(text);
-    schema.encode_typed(&Json::parse(&text).unwrap(), None, Some(text.as_bytes()))
+    schema.encode_as(&input(text), None, DecimalBytes::Typed)
 }
 
 #[test]
@@ -32,13 +42,119 @@ fn converts_decimals_exactly() {
 }
 
 #[test]
-fn rejects_quoted_decimals_but_reads_own_output() {
-    let schema = parse(&format!("['null',{}]", decimal(20))).unwrap();
-    assert_eq!(typed(&schema, "'19.99'").unwrap_err().kind, crate::DataErrorKind::DecimalBytes);
-    let payload = schema.encode(&"19.99".into(), None).unwrap();
-    for (form, text) in [(Raw, r"{'bytes':'19\u002e99'}"), (Readable, "{'bytes':2114127281.21}")] {
-        assert_eq!(schema.decode_as(&payload, form).unwrap().to_string(), quoted(text));
-        assert_eq!(typed(&schema, text).unwrap(), payload);
+fn rejects_typed_text_for_every_logical_type() {
+    let texts = [
+        "20",
+        "-5",
+        "19.99",
+        "19,99",
+        "$19.99",
+        "19.99 ",
+        "n/a",
+        r"n\/a",
+        "NULL",
+        "-",
+        "",
+        " ",
+        r"\t",
+        r"20\r",
+        r"\u00a0",
+        r"\u00a35",
+        r"\u003cnil\u003e",
+        "€5",
+        "P1Y2M3DT4H5M",
+    ];
+    for kind in [
+        decimal(38),
+        decimal(4).replace("'bytes'", "'fixed','name':'F','size':2"),
+        logical("'bytes'", "decimal"),
+        logical("'bytes'", "big-decimal"),
+        logical("'fixed','name':'F','size':12", "duration"),
+        logical("'string'", "uuid"),
+        logical("'int'", "date"),
+        logical("'int'", "time-millis"),
+        logical("'long'", "timestamp-micros"),
+    ] {
+        let nullable = parse(&format!("['null',{kind}]")).unwrap();
+        for text in texts.map(|it| format!("'{it}'")) {
+            let error = typed(&nullable, &text).unwrap_err().message;
+            assert!(error.contains(": write") && error.contains("null for"), "{kind}: {error}");
+        }
+    }
+    let with_string = parse(&format!("[{},'string']", decimal(38))).unwrap();
+    assert_eq!(typed(&with_string, "'n/a'").unwrap(), b"\x02\x06n/a");
+    let uuid = parse(&logical("'string'", "uuid")).unwrap();
+    assert_eq!(typed(&uuid, "'123E4567-e89b-12d3-a456-426614174000'").unwrap().len(), 37);
+}
+
+#[test]
+fn an_escape_applies_to_one_string() {
+    let schema = parse(&format!("{{'type':'array','items':{}}}", decimal(6))).unwrap();
+    assert_eq!(typed(&schema, r"['\u00320']").unwrap(), b"\x02\x0420\0");
+    assert!(typed(&schema, r"['\u00320','20']").is_err());
+}
+
+#[test]
+fn programs_may_send_all_bytes_but_empty_and_quoted_decimals() {
+    let schema = parse(&decimal(18)).unwrap();
+    let encode = |text: &str| schema.encode(&input(text), None);
+    for text in ["20", "n/a", ".5", " "] {
+        assert_eq!(encode(&format!("'{text}'")).unwrap(), text.as_bytes());
+    }
+    assert_eq!(encode("''").unwrap_err().kind, DataErrorKind::DecimalBytes);
+    assert!(encode("'-19.99'").unwrap_err().message.contains(r"escape the point as \u002e"));
+    assert_eq!(encode(r"'19\u002e99'").unwrap(), b"19.99");
+}
+
+#[test]
+fn encodes_own_output_again() {
+    const BYTES: &[u8] = b"0123456789....,-+ \t\n\"\\/un\0\x07\x7f\x85\xa0\xff";
+    let kinds = [decimal(4), decimal(18), logical("'bytes'", "big-decimal")];
+    let schemas = kinds.map(|it| parse(&format!("['null','string',{it}]")).unwrap());
+    let mut random = SmallRng::seed_from_u64(1);
+    for _ in 0..3000 {
+        let size = random.random_range(1..7_u8);
+        let mut payload = vec![4, 2 * size];
+        payload.extend((0..size).map(|_| BYTES[random.random_range(0..BYTES.len())]));
+        for schema in &schemas {
+            let again = |form, rule| {
+                let text = format!("{:#}", schema.decode_as(&payload, form).unwrap());
+                let value = Json::from_input(text.as_bytes()).unwrap();
+                schema.encode_as(&value, None, rule).expect(&text)
+            };
+            assert_eq!(again(Raw, DecimalBytes::Typed), payload);
+            assert_eq!(again(Raw, DecimalBytes::Encoded), payload);
+            // A number loses the padding of its bytes.
+            let read = |payload: &[u8]| schema.decode_as(payload, Readable);
+            assert_eq!(read(&again(Readable, DecimalBytes::Typed)), read(&payload));
+        }
+    }
+    let uuid = parse(&logical("'string'", "uuid")).unwrap();
+    for payload in ["\x06n/a", "\x08😀"].map(str::as_bytes) {
+        assert_eq!(typed(&uuid, &format!("{:#}", uuid.decode(payload).unwrap())).unwrap(), payload);
+    }
+}
+
+#[test]
+fn changed_scale_or_time_unit_is_incompatible() {
+    let fixed = |it: String| it.replace("'bytes'", "'fixed','name':'F','size':8");
+    let rescaled = || decimal(6).replace(":2", ":4");
+    let long = |name| logical("'long'", name);
+    for (reader, writer, is_compatible) in [
+        (rescaled(), decimal(6), false),
+        (fixed(rescaled()), fixed(decimal(6)), false),
+        (format!("['string',{}]", rescaled()), format!("['string',{}]", decimal(6)), false),
+        (logical("'bytes'", "big-decimal"), decimal(6), false),
+        (long("timestamp-micros"), long("timestamp-millis"), false),
+        (long("time-micros"), logical("'int'", "time-millis"), false),
+        (format!("['null',{}]", long("timestamp-millis")), logical("'int'", "date"), false),
+        (decimal(9), decimal(6), true),
+        (long("timestamp-millis"), "'long'".to_owned(), true),
+        ("'bytes'".to_owned(), decimal(6), true),
+    ] {
+        let (new, old) = (parse(&reader).unwrap(), parse(&writer).unwrap());
+        let found = new.incompatibilities(&old, Policy::Strict).unwrap();
+        assert_eq!(found.is_empty(), is_compatible, "{reader} {found:?}");
     }
 }
 
@@ -56,13 +172,13 @@ fn converts_dates_and_times_exactly() {
         let schema = parse(&format!("{{'type':'{kind}','logicalType':'{name}'}}")).unwrap();
         let payload = schema.encode(&text.into(), None).unwrap();
         assert_eq!(schema.decode(&payload), Ok(number.into()));
-        assert_eq!(schema.decode_as(&payload, Readable).unwrap().value, text.into());
+        assert_eq!(schema.decode_as(&payload, Readable).unwrap(), text.into());
         assert!(schema.encode(&invalid.into(), None).is_err(), "{invalid}");
     }
     let schema = parse("{'type':'long','logicalType':'timestamp-millis'}").unwrap();
     assert_eq!(typed(&schema, "'1970-01-01T02:00:00+02:00'"), Ok(vec![0]));
     let payload = schema.encode(&i64::MIN.into(), None).unwrap();
-    assert_eq!(schema.decode_as(&payload, Readable).unwrap().value, i64::MIN.into());
+    assert_eq!(schema.decode_as(&payload, Readable).unwrap(), i64::MIN.into());
 }
 
 #[test]
@@ -83,19 +199,11 @@ fn equivalence_ignores_property_order() {
 }
 
 #[test]
-fn reads_own_output_of_misread_decimals() {
-    let schema = parse(&decimal(6)).unwrap();
-    let output = schema.decode_as(b"19.99", Raw).unwrap().to_string();
-    assert_eq!(typed(&schema, &output).unwrap(), b"19.99");
-    assert!(schema.encode(&"19.99".into(), None).is_err());
-}
-
-#[test]
 fn copies_bytes_beyond_precision_on_request() {
     let schema = parse(&decimal(6)).unwrap();
-    let value = schema.decode(b"abc").unwrap();
-    assert_eq!(schema.encode(&value, None).unwrap_err().kind, crate::DataErrorKind::DecimalBytes);
-    assert_eq!(schema.encode_typed(&value, None, None).unwrap(), b"abc");
+    let value = "abc".into();
+    assert_eq!(schema.encode(&value, None).unwrap_err().kind, DataErrorKind::DecimalBytes);
+    assert_eq!(schema.encode_as(&value, None, DecimalBytes::Any).unwrap(), b"abc");
 }
 
 #[test]

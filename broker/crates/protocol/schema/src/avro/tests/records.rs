@@ -48,6 +48,8 @@ fn rejects_values_that_would_lose_data() {
     for (field_type, value, expected) in [
         ("['int','long']", "{'a':1}", "a: the value matches both int and long"),
         ("['null','int']", "{'a':'1'}", "a: expected null or int, found a JSON string"),
+        ("'long'", "{'a':''}", "a: expected long, found a JSON string: write a number"),
+        ("'string'", "{'a':1}", "a: expected string, found a JSON number: put it in"),
         ("'int'", "{'a':2147483648}", "a: '2147483648' is not a valid int"),
         ("'long'", "{'a':1.5}", "a: '1.5' is not a valid long"),
         ("'float'", "{'a':1e39}", "a: '1e39' is not a valid float"),

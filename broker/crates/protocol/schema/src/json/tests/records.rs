@@ -183,3 +183,9 @@ fn evaluates_each_keyword() {
         check(&schema.parse().unwrap(), valid, invalid);
     }
 }
+
+#[test]
+fn advises_on_quoted_numbers_when_encoding() {
+    let schema = parse(&json!({"type": "number"}));
+    assert!(schema.encode(&"20".into(), None).unwrap_err().message.contains("without quotes"));
+}

@@ -4,6 +4,7 @@ use prost_reflect::prost_types::Any;
 use super::{parse, proto3};
 use crate::parsed::ParsedSchema;
 use crate::tree::Json;
+use crate::{DataErrorKind, DecimalBytes};
 
 fn json(text: &str) -> Json {
     Json::parse(text).unwrap()
@@ -188,5 +189,30 @@ fn finds_inline_tags() {
     {
         let text = format!("message M {{ bool tags = 1 [(confluent.field_meta){option}]; }}");
         assert_eq!(proto3(&text).has_inline_tags(), expected, "{option}");
+    }
+}
+
+#[test]
+fn rejects_typed_text_for_decimals_and_numbers() {
+    let schema = proto3(
+        "import 'confluent/type/decimal.proto';
+         message M { map<string, confluent.type.Decimal> sums = 1; int32 n = 2; double x = 3;
+           bool b = 4; bytes data = 5; }",
+    );
+    let typed = |text: &str| {
+        schema.encode_as(&Json::from_input(text.as_bytes()).unwrap(), None, DecimalBytes::Typed)
+    };
+    let sum = |text: &str| format!(r#"{{"sums":{{"a":{{"value":"{text}"}}}}}}"#);
+    for text in ["1999", "20", "n/a", "NULL"] {
+        assert_eq!(typed(&sum(text)).unwrap_err().kind, DataErrorKind::DecimalBytes);
+    }
+    for base64 in ["", "B88=", "1999", "++++"] {
+        let payload = schema.encode(&json(&sum(base64)), None).unwrap();
+        assert_eq!(typed(&format!("{:#}", schema.decode(&payload).unwrap())), Ok(payload));
+    }
+    assert_eq!(typed(r#"{"n":"20"}"#), Ok(vec![0, 16, 20]));
+    for (name, text) in [("n", ""), ("n", "n/a"), ("x", "19,99"), ("b", "yes"), ("data", "n/a")] {
+        let error = typed(&format!(r#"{{"{name}":"{text}"}}"#)).unwrap_err();
+        assert!(error.message.contains(": write"), "{error}");
     }
 }
