@@ -100,8 +100,8 @@ pub struct KafkaClusterLinkSpec {
     pub exclude_topics: Vec<String>,
 
     /// The groups whose offsets in the link's topics are copied. `*` matches any characters.
-    /// Those that read these topics must be empty for a promotion. Defaults to all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    /// Those that read these topics must be empty for a promotion.
+    #[serde(default = "all_groups")]
     #[schemars(
         length(max = 1000),
         inner(length(min = 1, max = 255), regex(pattern = GROUP_PATTERN))
@@ -173,6 +173,11 @@ pub enum LinkTargetState {
     Promoted,
     /// The topics become writable at once.
     FailedOver,
+}
+
+/// The API server stores this default, so an operator of 0.5.0 copies the groups too.
+fn all_groups() -> Vec<String> {
+    vec!["*".to_owned()]
 }
 
 /// Declares `namespace` in order to reject it: pruning it would select another cluster.
