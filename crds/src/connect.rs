@@ -324,6 +324,11 @@ pub struct KafkaConnectStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<ConnectStorage>,
 
+    /// The offset topics of the workers and their connectors whose names the operator passes to the
+    /// brokers, because backups would not recognize them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub offset_topics: Vec<String>,
+
     /// The installed connector classes. Lists the first 256.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]

@@ -1509,6 +1509,11 @@ spec:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
+              offsetTopics:
+                description: The offset topics of the workers and their connectors whose names the operator passes to the brokers, because backups would not recognize them.
+                items:
+                  type: string
+                type: array
               readyReplicas:
                 default: 0
                 description: The number of workers that have joined the Connect cluster.

@@ -32,7 +32,6 @@ use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
-use crate::tenant::{Warning, warn};
 use crate::view::ClusterView;
 
 /// Interval between reconciliations at rest, and while stalled.
@@ -58,6 +57,7 @@ pub(in crate::connect) struct Workers<'a> {
     has_image_volumes: Option<bool>,
     /// Whether a worker failed to copy a plugin in the last reconciliation.
     lacks_cp: bool,
+    offset_topics: positions::Publisher,
 }
 
 /// The result of a reconciliation that could read the workers.
@@ -78,6 +78,7 @@ impl<'a> Workers<'a> {
             waiting_since: None,
             has_image_volumes: None,
             lacks_cp: false,
+            offset_topics: positions::Publisher::default(),
         }
     }
 
@@ -105,8 +106,8 @@ impl<'a> Workers<'a> {
         };
         let before = connect.status.clone().unwrap_or_default();
         let key = self.cluster_key(&connect);
-        let outcome = Box::pin(self.run(&connect, stores, scope, now)).await;
-        let Outcome { health, status, availability } = outcome.unwrap_or_else(|health| {
+        let outcome = Box::pin(self.run(&connect, stores, scope.clone(), now)).await;
+        let Outcome { health, mut status, availability } = outcome.unwrap_or_else(|health| {
             let is_transient = health.stalled.is_none();
             let availability = if is_transient {
                 Availability::Unknown
@@ -123,11 +124,18 @@ impl<'a> Workers<'a> {
             self.context.hibernation(&key).filter(|_| status::may_need_kafka(&health));
         let is_busy = hibernation.is_none() && health.reconciling.is_some();
         let health = hibernation.unwrap_or(health);
-        let warning =
-            self.cluster(&key).zip(status.storage.as_ref()).and_then(|(cluster, storage)| {
-                positions::warning(&cluster, storage, &stores.members(&self.names).connectors)
-            });
-        self.report(&connect, status, &health, warning.as_slice(), now).await;
+        status.offset_topics = match self.cluster(&key).zip(status.storage.as_ref()) {
+            Some((cluster, storage)) => {
+                positions::unrecognized(&cluster, storage, &stores.members(&self.names), &scope)
+            }
+            None => before.offset_topics,
+        };
+        if !status.offset_topics.is_empty() && self.context.hibernation(&key).is_none() {
+            let mut lists = other_offset_topics(&connect, stores);
+            lists.push(status.offset_topics.clone());
+            self.offset_topics.publish(&self.context.connections.admin(&key), &lists, now).await;
+        }
+        self.report(&connect, status, &health, now).await;
         (availability, if is_busy { IN_PROGRESS } else { RESYNC })
     }
 
@@ -413,7 +421,6 @@ impl<'a> Workers<'a> {
         connect: &KafkaConnect,
         mut status: KafkaConnectStatus,
         health: &Health,
-        warnings: &[Warning],
         now: Timestamp,
     ) {
         let before = connect.status.clone().unwrap_or_default();
@@ -421,7 +428,6 @@ impl<'a> Workers<'a> {
         status.observed_generation = connect.metadata.generation;
         let health = &health.with_grace(&before.conditions, now);
         status.conditions = health.conditions(&before.conditions, status.observed_generation, now);
-        warn(&mut status.conditions, warnings, &before.conditions, now);
         if status == before {
             return;
         }
@@ -433,6 +439,15 @@ impl<'a> Workers<'a> {
         self.written = Some((connect.uid(), status));
         self.context.events.transition(connect, &before.conditions, health).await;
     }
+}
+
+/// The `status.offsetTopics` of the other KafkaConnects of the same cluster.
+fn other_offset_topics(connect: &KafkaConnect, stores: &Stores) -> Vec<Vec<String>> {
+    let cluster = revocation::cluster_of(connect);
+    let others = stores
+        .connects
+        .state_filter(|it| it.uid() != connect.uid() && revocation::cluster_of(it) == cluster);
+    others.iter().filter_map(|it| Some(it.status.as_ref()?.offset_topics.clone())).collect()
 }
 
 /// Whether all workers pass a new health check, and every connector and task is assigned.

@@ -53,14 +53,31 @@ impl Phase {
 pub struct Positions {
     /// A topic has positions if its name contains one of these texts.
     pub names: Vec<String>,
+    /// The entries of `names` that match only a whole name. A broker that ignores this field copies
+    /// more topics early, but none that the coordinator waits for late.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub exact: BTreeSet<String>,
     /// The number of the catalog's parts when all positions were copied.
     pub parts: Option<usize>,
 }
 
 impl Positions {
+    /// The cluster-wide config with the exact names of offset topics.
+    pub const CONFIG: &str = "barnabas.backup.connect.offset.topics";
+
+    /// Selects the topics whose names contain one of `texts`, and those in [`Self::CONFIG`].
+    pub fn select(&mut self, texts: &[String], image: &Image) {
+        let listed = image.configs.value(&ConfigResource::default_broker(), Self::CONFIG);
+        self.exact = listed.unwrap_or_default().split(',').map(|it| it.trim().to_owned()).collect();
+        self.exact.retain(|name| !name.is_empty() && !texts.contains(name));
+        self.names = texts.iter().chain(&self.exact).cloned().collect();
+    }
+
     /// Whether `topic` has positions.
     pub fn includes(&self, topic: &str) -> bool {
-        Phase::of(topic) == Some(Phase::Data) && self.names.iter().any(|it| topic.contains(it))
+        let is_part = |text: &String| topic.contains(text) && !self.exact.contains(text);
+        Phase::of(topic) == Some(Phase::Data)
+            && (self.exact.contains(topic) || self.names.iter().any(is_part))
     }
 
     /// Whether the positions are being copied.

@@ -168,7 +168,7 @@ impl Progress {
         } else if let Some(phase) = self.running.phase.next() {
             if phase == Phase::Data {
                 let positions = &mut catalog.positions;
-                positions.names.clone_from(&backups.settings.position_topics);
+                positions.select(&backups.settings.position_topics, &latest);
                 let exist = self.image.topics.iter().any(|topic| positions.includes(&topic.name));
                 positions.parts = (!exist).then_some(catalog.parts.len());
             }

@@ -155,8 +155,25 @@ fn never_backs_up_restored_partition_as_empty() {
 }
 
 #[test]
+fn copies_listed_offset_topics_first_by_their_exact_names() {
+    let listed = ConfigRecord {
+        resource_type: 4,
+        resource_name: String::new(),
+        name: Positions::CONFIG.to_owned(),
+        value: Some("cdc, pg-state".to_owned()),
+    };
+    let image = Image::from_records(&[listed.into()], Provenance::default()).unwrap();
+    let mut positions = Positions::default();
+    positions.select(&["offset".to_owned()], &image);
+    let topics = ["cdc", "pg-state", "a-offsets", "cdc.orders"];
+    assert_eq!(topics.map(|it| positions.is_due(Phase::Data, it)), [true, true, true, false]);
+    // The field that every release reads.
+    assert_eq!(positions.names, ["offset", "cdc", "pg-state"]);
+}
+
+#[test]
 fn copies_positions_first_and_ignores_their_later_reports() {
-    let mut positions = Positions { names: vec!["order".to_owned()], parts: None };
+    let mut positions = Positions { names: vec!["order".to_owned()], ..Positions::default() };
     assert!(positions.is_due(Phase::Data, "orders") && !positions.is_due(Phase::Data, "rows"));
     positions.parts = Some(1);
     assert!(positions.is_due(Phase::Data, "rows"));

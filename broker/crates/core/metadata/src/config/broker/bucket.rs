@@ -8,6 +8,16 @@ const CENTURY_MS: i64 = 100 * 365 * 24 * 3_600_000;
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
+        "barnabas.backup.connect.offset.topics",
+        ConfigType::List,
+        "",
+        "Exact names of further topics that a backup copies first, like those of \
+         `barnabas.backup.position.topics`. The operator sets it for KafkaConnects. Not a config \
+         of Apache Kafka.",
+    )
+    .cluster_wide()
+    .internal(),
+    def(
         "barnabas.backup.daily.generations",
         ConfigType::Int,
         "0",
