@@ -41,7 +41,8 @@ use crate::output::Format;
 
 /// Manage topics, records, schemas, groups, configs, ACLs and users of any Kafka cluster.
 ///
-/// Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, unhealthy or incompatible.
+/// Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, unhealthy or incompatible,
+/// 4 irreversible plan.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas", version, arg_required_else_help = true)]
 pub(crate) struct Arguments {
@@ -143,7 +144,7 @@ pub(crate) enum Command {
     Drain(Drain),
     /// Allow new replicas on a drained broker.
     Uncordon(Uncordon),
-    /// Show what the operator will restart, reconfigure or move, now or after an edit.
+    /// Show what the operator will restart, reconfigure, move or delete, now or after an edit.
     Plan(Plan),
     /// Approve the plan of a KafkaCluster that requires manual approval.
     Approve(Approve),

@@ -50,6 +50,9 @@ pub(crate) enum Error {
     /// A schema failed the compatibility check of this subject.
     #[error("the schema is incompatible with subject {0}")]
     Incompatible(String),
+    /// A plan has this many changes that cannot be undone.
+    #[error("changes that cannot be undone: {0}")]
+    Irreversible(usize),
     /// Any other failure.
     #[error("{0}")]
     Failed(String),
@@ -72,6 +75,7 @@ impl Error {
             }
             Self::NotFound(_) | Self::Unhealthy(_) | Self::Incompatible(_) => 3,
             Self::Rejected(rejection) if rejection.is_not_found() => 3,
+            Self::Irreversible(_) => 4,
             _ => 1,
         }
     }

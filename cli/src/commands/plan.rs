@@ -2,6 +2,7 @@
 
 mod dry_run;
 mod estimate;
+mod loss;
 mod preview;
 
 use std::path::PathBuf;
@@ -21,10 +22,13 @@ use crate::text::print_note;
 
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// YAML or JSON files with edited KafkaClusters or KafkaTopics, or - for standard input.
-    /// Nothing is applied. By default, the operator's current plan is shown.
+    /// YAML or JSON files with edited KafkaClusters, KafkaTopics or KafkaClusterLinks, or - for
+    /// standard input. Nothing is applied. By default, the operator's current plan is shown.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
+    /// Exit with 4 if the edit deletes data or cannot be undone, and with 1 if that is unknown.
+    #[arg(long, requires = "files")]
+    fail_on_irreversible: bool,
 }
 
 #[derive(Debug, Args)]
@@ -40,7 +44,8 @@ pub(crate) struct Approve {
 pub(crate) async fn run(connection: &ConnectionArguments, plan: &Plan) -> Result<Report> {
     let kubernetes = connection.kubernetes()?;
     if !plan.files.is_empty() {
-        return Box::pin(preview::run(connection, documents::read_files(&plan.files)?)).await;
+        let manifests = documents::read_files(&plan.files)?;
+        return Box::pin(preview::run(connection, manifests, plan.fail_on_irreversible)).await;
     }
     let cluster = kubernetes.cluster_in(&kubernetes.namespace().await?).await?;
     if !is_observed(&cluster) {

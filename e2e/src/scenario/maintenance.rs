@@ -84,6 +84,8 @@ fn preview_moves(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_ready("kafkatopic/previewed")?;
     let lowered = predict(fixture, &topic(2))?;
     ensure!(lowered[0]["partitions"] == 2 && lowered[0]["bytes"] == 0, "{lowered}");
+    let grown = predict(fixture, &topic(3).replace("partitions: 2", "partitions: 20"))?;
+    ensure!(grown[0]["irreversible"] == true && grown[0]["to"] == "20", "{grown}");
     for infeasible in [topic(4), manifest(BOTH, "").replace("replicas: 3", "replicas: 2")] {
         let outcome = predict(fixture, &infeasible).map_err(|error| error.to_string());
         ensure!(outcome.as_ref().is_err_and(|it| it.contains("would stall")), "{outcome:?}");
