@@ -213,6 +213,10 @@ pub struct KafkaMirrorStatus {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub source_topic_ids: BTreeMap<String, String>,
 
+    /// The IDs of their copies. If one changes, the mirror stops.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub target_topic_ids: BTreeMap<String, String>,
+
     /// Up to 1,000 partitions in which the source deleted records before they were copied. Gaps are
     /// found by sampling, so an empty list does not prove that the copy is complete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -264,6 +268,12 @@ impl KafkaMirror {
     #[must_use]
     pub fn source_connector(&self) -> String {
         format!("{}_source", self.metadata.name.as_deref().unwrap_or_default())
+    }
+
+    /// The name of the connector that finds the source's topics while the operator cannot.
+    #[must_use]
+    pub fn discovery_connector(&self) -> String {
+        format!("{}_discovery", self.metadata.name.as_deref().unwrap_or_default())
     }
 
     /// The name of the `MirrorCheckpointConnector`.

@@ -33,9 +33,7 @@ pub(crate) use admin::{
     Admin, ConfigChange, Configs, Metadata, NewTopic, ResultsByName, TopicState,
 };
 pub(crate) use cluster::{Broker, Quorum};
-#[cfg(test)]
-pub(crate) use copies::Copies;
-pub(crate) use copies::{Differences, MirrorTarget};
+pub(crate) use copies::{Copies, Differences, MirrorTarget, PartitionCounts};
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
 pub(crate) use defaults::HOLD_LISTENERS;
 pub(crate) use error::{ApiError, Error};

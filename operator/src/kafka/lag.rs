@@ -127,7 +127,7 @@ impl LagClient {
         selects: impl Fn(&str) -> bool,
         positions: &Positions,
         later: BoxFuture<'_, Option<Positions>>,
-        target: &MirrorTarget,
+        (target, logs): (&MirrorTarget, &Self),
         known_id: Option<String>,
     ) -> Result<SourceLag, ClientError> {
         let mut metadata = self.0.metadata(None).await?;
@@ -144,20 +144,44 @@ impl LagClient {
         }
         if known_id.is_none() || known_id == cluster_id {
             let counts = partition_counts(&metadata);
-            let copies = timeout(TARGET_TIMEOUT, Box::pin(target.reconcile(&self.0, &counts)));
-            lag.copies = copies.await.ok().and_then(Result::ok);
+            lag.copies = logs.prepare(target, Some(self), &counts, positions).await;
         }
         Ok(SourceLag { cluster_id, topic_ids: topic_ids(&metadata, positions), ..lag })
     }
 
-    /// Raises the retention of these copies, even without a source that responds. Returns whether
-    /// the target responded.
-    pub(crate) async fn protect(
-        source: Option<&Self>,
+    /// Prepares the copies of a mirror in this client's cluster. Without a `source`, new copies get
+    /// unlimited retention. Returns `None` if either side does not respond.
+    pub(crate) async fn prepare(
+        &self,
         target: &MirrorTarget,
-        topics: Vec<String>,
-    ) -> bool {
-        Box::pin(target.protect(source.map(|it| &it.0), topics)).await.is_ok()
+        source: Option<&Self>,
+        counts: &PartitionCounts,
+        positions: &Positions,
+    ) -> Option<Copies> {
+        let advanced = positions.iter().filter(|(_, next)| **next > 0);
+        let started = advanced.map(|((topic, _), _)| topic.clone()).collect();
+        let copies = async {
+            let empty = self.never_written(&target.unidentified(&started)).await.ok()?;
+            let source = source.map(|it| &it.0);
+            Box::pin(target.reconcile(source, counts, &started, &empty)).await.ok()
+        };
+        timeout(TARGET_TIMEOUT, Box::pin(copies)).await.ok()?
+    }
+
+    /// The existing `topics` in which every partition ends at offset 0.
+    async fn never_written(&self, topics: &[String]) -> Result<BTreeSet<String>, ClientError> {
+        if topics.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let metadata = self.0.metadata(Some(topics)).await?;
+        let partitions = topics.iter().filter_map(|it| metadata.partitions(it).ok()).flatten();
+        let latest: Positions = partitions.map(|it| (it, LATEST)).collect();
+        let ends = self.0.offsets(&metadata, &latest, Isolation::Uncommitted).await?;
+        let mut empty: BTreeSet<String> = ends.keys().map(|(topic, _)| topic.clone()).collect();
+        for ((topic, _), _) in ends.iter().filter(|(_, end)| **end != 0) {
+            empty.remove(topic);
+        }
+        Ok(empty)
     }
 
     async fn measure(

@@ -31,14 +31,6 @@ reasons! {
             "Add one with SCRAM or mTLS.";
     }
 
-    "KafkaConnect: Warning" {
-        OffsetTopicNotRecognized:
-            "Backups do not copy an offset topic before the records, so source connectors can \
-             skip records after a restore.",
-            "Add the topic's name to the KafkaCluster's config `barnabas.backup.position.topics`, \
-             and keep its other entries.";
-    }
-
     "KafkaConnector" {
         [Running], [Paused], Stopped:
             "The connector and its tasks are in the requested state.";
@@ -86,7 +78,8 @@ reasons! {
     "A mirror has the reasons of a [KafkaConnector](#kafkaconnector), and these. A mirror that \
      the operator has stopped stays stopped until you edit its spec." {
         CheckingSource:
-            "The operator checks the source before the mirror starts or resumes.",
+            "The operator checks the source before the mirror starts, resumes, or gets other \
+             topics or another address.",
             "If it lasts, check the source's address and credentials.";
         [WaitingForTopics], [TopicStalled]:
             "One of the mirror's internal KafkaTopics is not ready.",
@@ -101,6 +94,15 @@ reasons! {
              records would be skipped.",
             "Exclude the topic, or remove its offsets as the message describes. Its records are \
              then appended to the old copy.";
+        TargetRecreated:
+            "The mirror is stopped, because it has offsets for a topic whose copy was deleted or \
+             recreated, and would not copy the earlier records again.",
+            "Remove the topic's offsets as the message describes, or \
+             [accept](../data/connect.md#mirror-warnings) the gap.";
+        TooManyTopics:
+            "The names of the selected topics exceed a [limit](limits.md). The mirror keeps its \
+             earlier topics.",
+            "Split it into several KafkaMirrors.";
     }
 
     "KafkaMirror: Warning",
@@ -111,15 +113,16 @@ reasons! {
             "Recover the records elsewhere if you can. Then set the annotation \
              `kafka.barnabas.dev/accept-gaps` to the time in the message.";
         SourceUnreachable:
-            "The operator has not reached the source for two minutes. If it did before, the \
-             mirror is also `Stalled`.",
+            "The operator has not reached the source for two minutes. The mirror is also \
+             `Stalled`, and does not start.",
             "Check the source, the credentials and the operator's network access.";
         TopicsUnchecked:
             "The topics of both sides have not been compared for two minutes.",
             "Check the KafkaCluster.";
         ConfigsNotCopied:
-            "A target topic keeps less than its source, or the configs cannot be read. The mirror \
-             is also `Stalled`.",
+            "A target topic keeps less than its source, cannot be created, or has a source whose \
+             configs cannot be read. The mirror is `Stalled`, and does not begin to copy a topic \
+             that could lose records.",
             "Set the configs in the message, or grant `DescribeConfigs`. Copy again what the \
              target has deleted.";
         ShorterRetention:

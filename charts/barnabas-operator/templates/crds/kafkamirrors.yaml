@@ -536,6 +536,11 @@ spec:
                   type: string
                 description: The IDs of up to 1,000 source topics for which the mirror has offsets, by name. If one changes, the mirror stops.
                 type: object
+              targetTopicIds:
+                additionalProperties:
+                  type: string
+                description: The IDs of their copies. If one changes, the mirror stops.
+                type: object
               topics:
                 description: The number of source topics that the spec selects.
                 format: int32

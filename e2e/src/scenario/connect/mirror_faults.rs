@@ -45,6 +45,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
         ("a target topic that differs is reported", &|| differing_topic(&workers)),
         ("a group needs an offset in an empty partition", &|| idle_partition(&workers)),
         ("deleted records and a recreated topic are found", &|| gaps(&workers, &source)),
+        ("a deleted copy is not resumed", &|| deleted_copy(&workers)),
         ("history is kept if only the workers reach the source", &|| unmeasured(&workers, &source)),
     ]);
     outcome.map_err(|error| source.cluster.with_log_tails(&error))?;
@@ -107,6 +108,11 @@ fn configs(workers: &Workers<'_>, source: &Apache) -> Result<()> {
         }
         Ok(())
     })?;
+    await_copies(workers, "history")?;
+    let copied = workers.fixture.connect(CLUSTER)?.connection.end_offset("differing", 0)?;
+    ensure!(copied == 0, "a topic with too short a retention has {copied} offsets");
+    workers.patch("kafkatopic/differing", &json!({"config": {"retention.ms": -1}}))?;
+    await_copies(workers, "differing")?;
     let (report, _) = rejection(workers, &["--wait", "2m"])?;
     let copied = [("history", 10), ("future", 10), ("large", 1)];
     for (topic, count) in copied.into_iter().chain(REJECTED.map(|(topic, _)| (topic, 10))) {
@@ -117,7 +123,6 @@ fn configs(workers: &Workers<'_>, source: &Apache) -> Result<()> {
 }
 
 fn differing_topic(workers: &Workers<'_>) -> Result<()> {
-    workers.patch("kafkatopic/differing", &json!({"config": {"retention.ms": -1}}))?;
     workers.await_reason(MIRROR, "Warning", "MorePartitions")?;
     workers.await_running(MIRROR)?;
     let (report, _) = rejection(workers, &[])?;
@@ -154,22 +159,43 @@ fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     trim(&mut client, "expired", 50)?;
     set_state(workers, "running", "Stalled", "TopicRecreated")?;
 
-    set_state(workers, "stopped", "Ready", "Stopped")?;
-    let path = "/connectors/strimzi_source/offsets";
-    let offsets = workers.request("GET", path, None)?;
-    let mut all = offsets["offsets"].as_array().into_iter().flatten();
-    let stored = all.find(|it| it["partition"]["topic"] == "recreated").context(&offsets)?;
-    ensure!(stored["offset"]["offset"] == 9, "the mirror ran before the check: {stored}");
-    let removal = json!({"offsets": [{"partition": stored["partition"], "offset": null}]});
-    workers.request("PATCH", path, Some(&removal))?;
-    set_state(workers, "running", "Ready", "Running")?;
-
+    copy_again(workers, "recreated")?;
     let (report, errors) = rejection(workers, &[MORE_PARTITIONS, "--wait", "2m"])?;
     ensure!(row(&report, "partitions", "recreated")?["matched"] == 15, "{report}");
     ensure!(errors.contains("offsets 10 to 49 of expired-0"), "no gap in: {errors}");
     workers.await_reason(MIRROR, "Warning", "RecordsLost")?;
     let annotation = errors.split_whitespace().find(|word| word.contains("/accept-gaps="));
     accept(workers, annotation.context(format!("no annotation in: {errors}"))?)
+}
+
+fn deleted_copy(workers: &Workers<'_>) -> Result<()> {
+    set_state(workers, "stopped", "Ready", "Stopped")?;
+    workers.fixture.connect(CLUSTER)?.connection.delete_topic("history")?;
+    set_state(workers, "running", "Stalled", "TargetRecreated")?;
+    copy_again(workers, "history")?;
+    await_copies(workers, "history")
+}
+
+/// Removes the offset of a topic of which ten records were copied, and resumes the mirror.
+fn copy_again(workers: &Workers<'_>, topic: &str) -> Result<()> {
+    set_state(workers, "stopped", "Ready", "Stopped")?;
+    let path = "/connectors/strimzi_source/offsets";
+    let offsets = workers.request("GET", path, None)?;
+    let mut all = offsets["offsets"].as_array().into_iter().flatten();
+    let stored = all.find(|it| it["partition"]["topic"] == topic).context(&offsets)?;
+    ensure!(stored["offset"]["offset"] == 9, "the mirror ran before the check: {stored}");
+    let removal = json!({"offsets": [{"partition": stored["partition"], "offset": null}]});
+    workers.request("PATCH", path, Some(&removal))?;
+    set_state(workers, "running", "Ready", "Running")
+}
+
+fn await_copies(workers: &Workers<'_>, topic: &str) -> Result<()> {
+    workers.until(&format!("the records of {topic} are copied"), || {
+        let mut target = workers.fixture.connect(CLUSTER)?;
+        ensure!(target.connection.end_offset(topic, 0)? >= 10, "the copy is incomplete");
+        Ok(())
+    })?;
+    Ok(())
 }
 
 /// The operator cannot resolve a Service name without a namespace.
@@ -191,16 +217,18 @@ fn unmeasured(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     let mut client = connect(source)?;
     client.create_topic("unmeasured", 1, &[])?;
     produce(&mut client, "unmeasured", 10, kafka::now_ms() - 30 * 24 * HOUR_MS)?;
-    workers.patch(MIRROR, &json!({"state": "running"}))?;
-    workers.until("the records are copied", || {
-        let mut target = workers.fixture.connect(CLUSTER)?;
-        ensure!(target.connection.end_offset("unmeasured", 0)? >= 10, "the copy is incomplete");
-        Ok(())
-    })?;
+    set_state(workers, "running", "Reconciling", "CheckingSource")?;
+    let set_accepted = |reasons: &str| {
+        let annotation = format!("kafka.barnabas.dev/accept={reasons}");
+        workers.fixture.kubectl(&["annotate", "--overwrite", MIRROR, &annotation])
+    };
+    set_accepted("MorePartitions,SourceUnreachable")?;
+    await_copies(workers, "unmeasured")?;
     let mut target = workers.fixture.connect(CLUSTER)?;
     let retention = target.connection.topic_config("unmeasured", "retention.ms")?;
     ensure!(retention.as_deref() == Some("-1"), "the copy had retention.ms {retention:?}");
     set_address(&source.address)?;
+    set_accepted("MorePartitions")?;
     workers.await_running(MIRROR).map(drop)
 }
 

@@ -2,22 +2,24 @@
 //!
 //! Findings are kept in the status, so they outlast failed measurements and operator restarts.
 
+use barnabas_crds::condition::STALLED;
 use barnabas_crds::connector::TargetState;
 use barnabas_crds::mirror::{ACCEPT, MirrorGap};
 use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt;
 
 use crate::condition::Health;
-use crate::kafka::{Differences, SourceLag, TRACKED_MAX};
+use crate::kafka::{Copies, Differences, SourceLag, TRACKED_MAX};
 use crate::reason::Reason;
 use crate::tenant::Warning;
 
 /// Names no cause: see `lag::of_mirror`.
 pub(super) const UNREACHABLE_MESSAGE: &str = "the operator cannot measure the source, so the \
     mirror may not be copying: check the source, its credentials and the workers' log. The \
-    operator needs network access, and Service names with a namespace";
+    operator needs network access, and Service names with a namespace. To copy without the \
+    operator's checks, set the annotation kafka.barnabas.dev/accept=SourceUnreachable";
 /// How long measurements may fail before that is reported.
 pub(super) const UNCHECKED_MAX: SignedDuration = SignedDuration::from_mins(2);
 
@@ -37,6 +39,12 @@ pub(super) fn record(
     for (topic, id) in &sample.topic_ids {
         let id = known.remove(topic).or_else(|| id.clone());
         status.source_topic_ids.extend(id.map(|id| (topic.clone(), id)));
+    }
+    let mut known = std::mem::take(&mut status.target_topic_ids);
+    for topic in sample.topic_ids.keys() {
+        let found = sample.copies.as_ref().and_then(|it| it.ids.get(topic)).cloned();
+        let id = found.or_else(|| known.remove(topic));
+        status.target_topic_ids.extend(id.map(|id| (topic.clone(), id)));
     }
     // An accepted gap stays while it is measured, or it would be found again.
     status.gaps.retain(|gap| {
@@ -100,19 +108,36 @@ pub(super) fn warnings(
     all
 }
 
-/// The health of a running mirror whose target loses records that the user has not chosen to drop.
+/// The health of a running mirror whose target loses records that the user has not chosen to drop,
+/// or would do so. `copies` are those of the `sample`, or else of the discovery.
 pub(super) fn stall(
     mirror: &KafkaMirror,
     status: &KafkaMirrorStatus,
     sample: Option<&SourceLag>,
+    copies: Option<&Copies>,
 ) -> Option<Health> {
-    let topics = match sample.and_then(|it| it.copies.as_ref()) {
+    let withheld = copies.and_then(|it| summary(&it.withheld)).map(|topics| {
+        format!(
+            "the mirror does not copy {topics}: declare KafkaTopics with at least the source's \
+             retention, or set the annotation {ACCEPT}=ConfigsNotCopied to copy them as they are"
+        )
+    });
+    let differing = match sample.and_then(|it| it.copies.as_ref()) {
         Some(copies) => summary(&copies.configs_not_copied),
         None => status.configs_not_copied.clone(),
-    }?;
+    };
+    let is_same = |it: &&Condition| {
+        it.type_ == STALLED
+            && it.reason == Reason::ConfigsNotCopied
+            && it.observed_generation == mirror.metadata.generation
+    };
+    // A failed measurement does not end the stall.
+    let earlier = status.conditions.iter().find(is_same).filter(|_| copies.is_none());
+    let message = withheld.or_else(|| earlier.map(|it| it.message.clone()));
+    let message = message.or_else(|| differing.as_deref().map(keeps_less))?;
     let applies =
         mirror.spec.state == TargetState::Running && !accepts(mirror, Reason::ConfigsNotCopied);
-    applies.then(|| Health::stalled(Reason::ConfigsNotCopied, keeps_less(&topics)))
+    applies.then(|| Health::stalled(Reason::ConfigsNotCopied, message))
 }
 
 /// How long the measurements have been failing or incomplete.

@@ -1,38 +1,59 @@
-//! Stops a mirror whose offsets do not belong to its source, and delays a start until they are
-//! checked. No I/O.
+//! Stops a mirror whose offsets do not belong to its source and its copies, and delays a start
+//! until they are checked. No I/O.
 //!
 //! MirrorMaker seeks to its stored offsets in whatever cluster it reaches, and would skip records
 //! without an error. A stopped mirror is not measured, so it stays stopped until its spec changes.
 
-use barnabas_connect_client::State;
+use barnabas_connect_client::{Connector, State};
 use barnabas_crds::condition::STALLED;
 use barnabas_crds::connector::TargetState;
+use barnabas_crds::mirror::ACCEPT;
 use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::desired::Desired;
 use super::findings::{UNCHECKED_MAX, UNREACHABLE_MESSAGE, accepts, unchecked_for};
+use super::mirror::{has_address, is_outdated};
 use crate::condition::Health;
 use crate::connect::runtime::{AccessScope, Runtime};
-use crate::kafka::SourceLag;
-use crate::key::ClusterKey;
+use crate::kafka::{Copies, SourceLag};
 use crate::reason::Reason;
 
-/// How long a start waits for a source that was never measured, or for the target's topics.
-const START_DELAY_MAX: SignedDuration = SignedDuration::from_mins(1);
+const REMOVE_OFFSETS: &str = "set state: stopped, remove this topic's offsets with barnabas \
+    connector reset-offsets --file, and set state: running";
 
 /// The health of a mirror that must be stopped.
 pub(super) fn check(
+    mirror: &KafkaMirror,
     status: &KafkaMirrorStatus,
-    generation: Option<i64>,
-    sample: Option<&SourceLag>,
+    (sample, copies): (Option<&SourceLag>, Option<&Copies>),
     target_id: Option<&str>,
 ) -> Option<Health> {
-    let held = hold(&status.conditions).filter(|it| it.observed_generation == generation);
+    let is_accepted = accepts(mirror, Reason::TargetRecreated);
+    let held = hold(&status.conditions).filter(|it| {
+        it.observed_generation == mirror.metadata.generation
+            && !(is_accepted && it.reason == Reason::TargetRecreated)
+    });
     if let Some(held) = held {
         return Some(Health::stalled(Reason::named(&held.reason)?, &held.message));
     }
+    check_source(status, sample, target_id).or_else(|| {
+        let topic = copies?.recreated.as_ref().filter(|_| !is_accepted)?;
+        let message = format!(
+            "the copy of {topic} was deleted or recreated, and would lack the records before the \
+             mirror's offsets. To copy them again, {REMOVE_OFFSETS}. To continue without them, set \
+             the annotation {ACCEPT}=TargetRecreated"
+        );
+        Some(Health::stalled(Reason::TargetRecreated, message))
+    })
+}
+
+fn check_source(
+    status: &KafkaMirrorStatus,
+    sample: Option<&SourceLag>,
+    target_id: Option<&str>,
+) -> Option<Health> {
     let (sample, known) = (sample?, status.source_cluster_id.as_deref());
     let id = sample.cluster_id.as_deref();
     if id.is_some() && id == target_id {
@@ -58,11 +79,10 @@ pub(super) fn check(
         })?;
         (Reason::TopicRecreated, format!("{topic} has a new topic ID, so it was recreated"))
     };
-    let message = format!(
-        "{cause}, and records would be skipped: set state: stopped, remove this topic's offsets \
-         with barnabas connector reset-offsets --file, and set state: running"
-    );
-    Some(Health::stalled(reason, message))
+    Some(Health::stalled(
+        reason,
+        format!("{cause}, and records would be skipped: {REMOVE_OFFSETS}"),
+    ))
 }
 
 /// Whether the source may be measured while the mirror has no tasks. A tenant's workers must first
@@ -76,90 +96,64 @@ pub(super) fn may_measure_early(
     scope.allows(|_| was_measured(mirror, status))
 }
 
-/// A mirror's connector as the workers have it.
-#[derive(Clone, Copy)]
-pub(super) struct LiveConnector {
-    pub state: State,
-    /// Whether the mirror now selects other topics.
-    pub is_outdated: bool,
-    /// Whether its `gate` is closed.
-    pub is_gated: bool,
-}
-
-/// Keeps a connector from starting before the source is measured, because its first commit would
-/// hide a gap. Also reports a source that no longer responds. A new topic selection waits too, so
-/// that its topics exist first.
-pub(super) fn await_measurement(
-    desired: &mut Desired,
-    live: Option<LiveConnector>,
+/// Whether the topics may be prepared without a measurement of the source. A `live` source
+/// connector that already copies from a source that was never measured needs no acceptance.
+pub(super) fn may_skip_measurement(
     mirror: &KafkaMirror,
     status: &KafkaMirrorStatus,
-    sample: Option<&SourceLag>,
-    scope: &AccessScope,
+    live: Option<&Connector>,
+) -> bool {
+    let is_copying =
+        |it: &Connector| it.status.state == State::Running && has_address(mirror, &it.config);
+    status.unchecked_since.is_some()
+        && (accepts(mirror, Reason::SourceUnreachable)
+            || !was_measured(mirror, status) && live.is_some_and(is_copying))
+}
+
+/// Keeps a connector of an unchecked mirror from starting, because its first commit would hide a
+/// gap. A new address or topic selection waits too. Also reports a source that does not respond.
+pub(super) fn await_check(
+    desired: &mut Desired,
+    live: Option<&Connector>,
+    mirror: &KafkaMirror,
+    status: &KafkaMirrorStatus,
+    runtime: &Runtime,
     now: Timestamp,
 ) {
-    if desired.state != TargetState::Running || sample.is_some_and(|it| it.copies.is_some()) {
+    if desired.state != TargetState::Running {
         return;
     }
     let is_current = status.observed_generation == mirror.metadata.generation;
-    let waited = if is_current { unchecked_for(status, now) } else { SignedDuration::ZERO };
-    let is_lost = sample.is_none() && awaits_source(mirror, status);
-    let is_outdated = live.is_some_and(|it| it.is_outdated);
-    let idle = match live.map(|it| it.state) {
-        None | Some(State::Stopped) => Some(TargetState::Stopped),
-        Some(State::Paused) => Some(TargetState::Paused),
-        Some(_) => None,
-    };
-    let waits = may_measure_early(mirror, status, scope) && (is_lost || waited < START_DELAY_MAX);
-    let is_unreachable = is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX;
+    let is_unreachable = is_current
+        && status.lag.is_none()
+        && unchecked_for(status, now) >= UNCHECKED_MAX
+        && !accepts(mirror, Reason::SourceUnreachable);
     let health = if is_unreachable {
         Health::stalled(Reason::SourceUnreachable, UNREACHABLE_MESSAGE)
     } else {
         let message = "checking the source and the target's topics before the start";
         Health::reconciling(Reason::CheckingSource, message)
     };
-    if let Some(state) = idle.filter(|_| waits) {
+    let idle = match live.map(|it| it.status.state) {
+        None | Some(State::Stopped) => Some(TargetState::Stopped),
+        Some(State::Paused) => Some(TargetState::Paused),
+        Some(_) => None,
+    };
+    if let Some(state) = idle {
         desired.state = state;
         desired.unready = Some(health);
-    } else if is_outdated && waits && was_measured(mirror, status) && desired.config.is_ok() {
+    } else if live.is_some_and(|it| is_outdated(mirror, &it.config, runtime))
+        && desired.config.is_ok()
+    {
         desired.config = Err(health.into());
-    } else if is_unreachable {
+    } else if is_unreachable && was_measured(mirror, status) {
         desired.unready = Some(health);
     }
-}
-
-/// Whether a start or a new topic selection waits for a measurement, however long that takes.
-pub(super) fn awaits_source(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
-    was_measured(mirror, status) && !accepts(mirror, Reason::SourceUnreachable)
 }
 
 /// Whether the operator has measured the source at its current address.
 fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
     status.source_address.as_ref() == Some(&mirror.spec.source.bootstrap_servers)
-}
-
-/// Rejects a source address that names the target, before any record is copied. [`check`] finds
-/// other addresses of the target only once it is measured.
-pub(super) fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Health> {
-    let ClusterKey { namespace, cluster } = &runtime.cluster;
-    let is_local = runtime.connect.metadata.namespace.as_ref() == Some(namespace);
-    let own = runtime.client.get("bootstrap.servers").map_or("", String::as_str);
-    let services = ["bootstrap", "brokers"].map(|suffix| format!("{cluster}-{suffix}"));
-    let is_target = |address: &&str| {
-        let host = address.rsplit_once(':').map_or(*address, |(host, _)| host).to_lowercase();
-        let host = host.split_once(".svc").map_or(&*host, |(short, _)| short);
-        let is_service = |name: &String| {
-            is_local && host == name
-                || format!(".{host}").ends_with(&format!(".{name}.{namespace}"))
-        };
-        own.split(',').any(|it| it == *address) || services.iter().any(is_service)
-    };
-    let Some(address) = servers.split(',').map(str::trim).find(is_target) else { return Ok(()) };
-    let message = format!(
-        "{address} is the mirror's target, so records would be copied in a loop: correct \
-         source.bootstrapServers"
-    );
-    Err(Health::stalled(Reason::SourceIsTarget, message))
 }
 
 /// The condition with which [`check`] has stopped a mirror.
@@ -169,6 +163,7 @@ pub(super) fn hold(conditions: &[Condition]) -> Option<&Condition> {
         Reason::SourceChanged,
         Reason::OffsetsOutOfRange,
         Reason::TopicRecreated,
+        Reason::TargetRecreated,
     ];
     conditions
         .iter()
@@ -177,16 +172,29 @@ pub(super) fn hold(conditions: &[Condition]) -> Option<&Condition> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::connect::testing::resource;
 
     #[test]
     fn stops_on_wrong_source_until_spec_changes() {
+        let check = |status: &_, generation, sample: Option<&SourceLag>, target: Option<&str>| {
+            let source = json!({"bootstrapServers": "a:1"});
+            let spec = json!({"connectRef": {"name": "cdc"}, "source": source, "topics": ["*"]});
+            let mut mirror: KafkaMirror = resource("KafkaMirror", "old", spec, &json!({}));
+            mirror.metadata.generation = generation;
+            check(&mirror, status, (sample, None), target)
+        };
         let known =
             KafkaMirrorStatus { source_cluster_id: Some("old".into()), ..Default::default() };
         let sample = |id: &str| SourceLag { cluster_id: Some(id.into()), ..SourceLag::default() };
         let overrun = SourceLag { overrun: Some(("t".into(), 0)), ..sample("old") };
         assert_eq!(check(&known, Some(1), Some(&sample("old")), Some("target")), None);
-        assert_eq!(check(&Default::default(), Some(1), Some(&SourceLag::default()), None), None);
+        assert_eq!(
+            check(&KafkaMirrorStatus::default(), Some(1), Some(&SourceLag::default()), None),
+            None
+        );
         for (sample, reason) in [
             (sample("target"), Reason::SourceIsTarget),
             (sample("new"), Reason::SourceChanged),

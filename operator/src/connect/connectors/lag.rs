@@ -1,13 +1,12 @@
 //! Samples the lag of sink connectors and mirrors in the background.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_connect_client::{ConnectClient, Connector};
 use barnabas_crds::KafkaMirror;
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication};
-use barnabas_runtime::Unpoisoned;
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
@@ -17,47 +16,49 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::desired::GROUP_ID;
-use super::gate;
 use super::references::Form;
 use super::values::Values;
 use crate::connect::runtime::Runtime;
 use crate::java::unescape_jaas;
-use crate::kafka::{LagClient, MirrorTarget, Positions, SourceLag, Tls};
+use crate::kafka::{Copies, LagClient, MirrorTarget, PartitionCounts, Positions, SourceLag, Tls};
 use crate::pki::Identity;
 
 const INTERVAL: SignedDuration = SignedDuration::from_secs(14);
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
 const CONCURRENCY: usize = 4;
 
-/// A measurement, with the name of its connector.
-pub(super) type Sample = (String, BoxFuture<'static, Option<SourceLag>>);
-
-/// The [`gate::value`] of each mirror whose tasks' topics are protected. Clones share the values.
-#[derive(Clone, Default)]
-pub(super) struct OpenGates(Arc<Mutex<BTreeSet<String>>>);
-
-impl OpenGates {
-    pub(super) fn values(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.0.lock().unpoisoned()
-    }
+/// What a sample has found.
+#[derive(Default)]
+pub(super) struct Found {
+    /// `None` if the measurement failed.
+    pub lag: Option<SourceLag>,
+    /// The copies of a mirror that were prepared although its measurement failed.
+    pub unmeasured: Option<Copies>,
 }
+
+/// A measurement, with the name of its connector.
+pub(super) type Sample = (String, BoxFuture<'static, Found>);
 
 /// The last measurements, and the round that is running.
 #[derive(Default)]
 pub(super) struct LagSampler {
-    round: JoinSet<BTreeMap<String, Option<SourceLag>>>,
+    round: JoinSet<BTreeMap<String, Found>>,
     started_at: Option<Timestamp>,
     /// The connectors whose results in the running round are discarded.
     outdated: BTreeSet<String>,
-    pub open_gates: OpenGates,
-    /// `None` if the measurement failed.
-    pub samples: BTreeMap<String, Option<SourceLag>>,
+    pub samples: BTreeMap<String, Found>,
 }
 
 impl LagSampler {
     /// A connector's last measurement, if it succeeded.
     pub(super) fn last(&self, connector: &str) -> Option<&SourceLag> {
-        self.samples.get(connector)?.as_ref()
+        self.samples.get(connector)?.lag.as_ref()
+    }
+
+    /// The copies of a source connector, if its last sample has prepared them.
+    pub(super) fn copies(&self, connector: &str) -> Option<&Copies> {
+        let found = self.samples.get(connector)?;
+        found.lag.as_ref().and_then(|it| it.copies.as_ref()).or(found.unmeasured.as_ref())
     }
 
     /// Drops a connector's measurement, including one in progress.
@@ -66,11 +67,11 @@ impl LagSampler {
         self.outdated.insert(connector);
     }
 
-    /// Replaces a connector's measurement, and cancels the running round.
+    /// Replaces a connector's measurement, and postpones the next round.
     #[cfg(test)]
-    pub(super) fn replace(&mut self, connector: &str, sample: SourceLag) {
-        self.round = JoinSet::new();
-        self.samples.insert(connector.to_owned(), Some(sample));
+    pub(super) fn replace(&mut self, connector: &str, found: Found, now: Timestamp) {
+        (self.round, self.started_at) = (JoinSet::new(), Some(now));
+        self.samples.insert(connector.to_owned(), found);
     }
 
     /// Takes the results of a finished round.
@@ -95,8 +96,8 @@ impl LagSampler {
     }
 }
 
-fn with_timeout((name, sample): Sample) -> BoxFuture<'static, (String, Option<SourceLag>)> {
-    async move { (name, timeout(SAMPLE_TIMEOUT, sample).await.ok().flatten()) }.boxed()
+fn with_timeout((name, sample): Sample) -> BoxFuture<'static, (String, Found)> {
+    async move { (name, timeout(SAMPLE_TIMEOUT, sample).await.unwrap_or_default()) }.boxed()
 }
 
 /// Measures a sink's consumer group. The operator is a super user, so the group and the topics are
@@ -125,46 +126,52 @@ pub(super) fn of_sink(
             .retain(|it| scope.allows(|grant| grant.allows_topic(it) || grant.allows_reading(it)));
         client.lag_of(topics, &positions).await.ok()
     };
-    Some((name.to_owned(), sample.boxed()))
+    Some((name.to_owned(), sample.map(|lag| Found { lag, unmeasured: None }).boxed()))
+}
+
+/// What the measurement of a mirror needs besides its source.
+pub(super) struct MirrorCheck {
+    pub target: MirrorTarget,
+    /// Reads the target's offsets.
+    pub logs: LagClient,
+    /// The recorded cluster ID of the source.
+    pub known_id: Option<String>,
+    /// Whether the topics of the discovery connector are prepared if the measurement fails.
+    pub has_fallback: bool,
 }
 
 /// Measures a mirror against its source. Errors are dropped: they would tell the author of the
 /// resource what the operator can reach.
 pub(super) fn of_mirror(
     mirror: &KafkaMirror,
-    target: MirrorTarget,
-    known_id: Option<String>,
-    open_gates: OpenGates,
+    MirrorCheck { target, logs, known_id, has_fallback }: MirrorCheck,
     worker: &ConnectClient,
     values: &Values,
     runtime: &Runtime,
-) -> Option<Sample> {
+) -> Sample {
     let (name, worker) = (mirror.source_connector(), worker.clone());
     let source = source_client(&mirror.spec.source, values);
     let filter: NameFilter = mirror.spec.topic_filter(&runtime.storage);
-    let (connector, gate_value) = (name.clone(), gate::value(mirror));
+    let (connector, discovery) = (name.clone(), mirror.discovery_connector());
     let sample = async move {
-        if target.has_started_unchecked
-            && let Ok(tasks) = worker.task_configs_as::<TaskConfig>(&connector).await
-            && LagClient::protect(source.as_ref(), &target, assigned_topics(&tasks)).await
-            // The tasks can be those of an earlier spec.
-            && tasks.first().is_some_and(|it| it.gate.as_ref() == Some(&gate_value))
-        {
-            open_gates.values().insert(gate_value);
+        let positions = mirror_positions(&worker, &connector).await?;
+        let measured = async {
+            let (source, later) = (source?, mirror_positions(&worker, &connector).boxed());
+            let selects = |topic: &str| filter.selects(topic);
+            let lag = source.lag_where(selects, &positions, later, (&target, &logs), known_id);
+            Box::pin(lag).await.ok()
+        };
+        let limit = if has_fallback { SAMPLE_TIMEOUT / 2 } else { SAMPLE_TIMEOUT };
+        let lag = timeout(limit, measured).await.ok().flatten();
+        if lag.is_some() || !has_fallback {
+            return Some(Found { lag, unmeasured: None });
         }
-        let (source, positions) = (source?, mirror_positions(&worker, &connector).await?);
-        let later = mirror_positions(&worker, &connector).boxed();
-        Box::pin(source.lag_where(
-            |topic| filter.selects(topic),
-            &positions,
-            later,
-            &target,
-            known_id,
-        ))
-        .await
-        .ok()
+        let tasks = worker.task_configs_as::<TaskConfig>(&discovery).await.ok()?;
+        let counts = Some(assigned_topics(&tasks)).filter(|it| !it.is_empty())?;
+        let unmeasured = logs.prepare(&target, None, &counts, &positions).await;
+        Some(Found { lag, unmeasured })
     };
-    Some((name, sample.boxed()))
+    (name, sample.map(Option::unwrap_or_default).boxed())
 }
 
 /// The config of a `MirrorSourceTask`.
@@ -173,15 +180,15 @@ struct TaskConfig {
     /// Comma-separated `TOPIC-PARTITION`.
     #[serde(default, rename = "task.assigned.partitions")]
     partitions: String,
-    /// [`gate::KEY`].
-    #[serde(rename = "source.consumer.max.poll.records")]
-    gate: Option<String>,
 }
 
-fn assigned_topics(tasks: &[TaskConfig]) -> Vec<String> {
+fn assigned_topics(tasks: &[TaskConfig]) -> PartitionCounts {
+    let mut counts = PartitionCounts::new();
     let partitions = tasks.iter().flat_map(|it| it.partitions.split(','));
-    let topics: BTreeSet<&str> = partitions.filter_map(|it| Some(it.rsplit_once('-')?.0)).collect();
-    topics.into_iter().map(str::to_owned).collect()
+    for (topic, _) in partitions.filter_map(|it| it.rsplit_once('-')) {
+        *counts.entry(topic.to_owned()).or_default() += 1;
+    }
+    counts
 }
 
 async fn mirror_positions(worker: &ConnectClient, connector: &str) -> Option<Positions> {
@@ -256,14 +263,15 @@ mod tests {
         let tasks = ["a-1-0,b-0", "a-1-1", ""]
             .map(|it| serde_json::json!({"task.assigned.partitions": it}));
         let tasks = tasks.map(|it| serde_json::from_value::<TaskConfig>(it).unwrap());
-        assert_eq!(assigned_topics(&tasks), ["a-1", "b"]);
+        assert_eq!(assigned_topics(&tasks), [("a-1".to_owned(), 2), ("b".to_owned(), 1)].into());
     }
 
     #[tokio::test]
     async fn forgets_one_connector_until_it_is_measured_again() {
         let mut sampler = LagSampler::default();
         let mut measure = async |round: i32, forgotten: Option<&str>| {
-            let sample = |name: &str| (name.to_owned(), std::future::ready(None).boxed());
+            let sample =
+                |name: &str| (name.to_owned(), std::future::ready(Found::default()).boxed());
             sampler
                 .start(Timestamp::UNIX_EPOCH + INTERVAL * round, |_| ["a", "b"].map(sample).into());
             if let Some(name) = forgotten {

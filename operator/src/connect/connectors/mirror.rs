@@ -3,22 +3,23 @@
 use std::collections::BTreeSet;
 
 use barnabas_connect_client::Config;
-use barnabas_crds::KafkaMirror;
 use barnabas_crds::connect::{ConnectConfig, config_text};
 use barnabas_crds::connector::TargetState;
 use barnabas_crds::mirror::configs::PORTABLE;
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication, SourceMechanism};
+use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
 use kube::ResourceExt;
 
 use super::desired::{Desired, Problem, Template, find_class, user_config};
 use super::findings::accepts;
-use super::guard::check_address;
+use crate::condition::Health;
 use crate::connect::patterns::matches_any;
 use crate::connect::registry::is_registry;
 use crate::connect::runtime::{Runtime, mirror_alias_prefix};
 use crate::connect::topics::InternalTopic;
 use crate::java::escape_jaas;
 use crate::kafka::{Admin, MirrorTarget, SourceLag};
+use crate::key::ClusterKey;
 use crate::reason::Reason;
 use crate::tenant::PrefixScope;
 
@@ -29,6 +30,9 @@ const EXCLUDE: &str = "config.properties.exclude";
 /// With any of these in `sourceConfig`, the user has chosen how topics are created.
 const CREATION: [&str; 4] =
     [EXCLUDE, "config.property.filter.class", "use.defaults.from", "forwarding.admin.class"];
+pub(super) const TOPICS: &str = "topics";
+/// Keeps the spec's patterns in a connector whose [`TOPICS`] are exact names.
+pub(super) const PATTERNS: &str = "barnabas.topics";
 const TASKS: i32 = 4;
 const WITHOUT_TASKS: &str = "MirrorMaker has found no topic to copy: check spec.topics, and the \
     source's address, credentials and ACLs. The workers' log shows connection errors";
@@ -107,6 +111,7 @@ pub(super) fn internal_topics(mirror: &KafkaMirror, runtime: &Runtime) -> [Inter
 /// The target of a mirror. The operator creates only topics that the workers could create too.
 pub(super) fn target(
     mirror: &KafkaMirror,
+    status: &KafkaMirrorStatus,
     runtime: &Runtime,
     admin: Admin,
     previous: Option<&SourceLag>,
@@ -130,18 +135,26 @@ pub(super) fn target(
         }),
         reference_topic: runtime.storage.status_topic.clone(),
         replicas: replicas.and_then(|text| text.trim().parse().ok()).unwrap_or(-1),
-        existing_before: previous.and_then(|it| Some(it.copies.as_ref()?.existing.clone())),
+        known_ids: (!accepts(mirror, Reason::TargetRecreated))
+            .then(|| status.target_topic_ids.clone()),
+        is_resuming: false,
         unread_before: previous.map_or_default(|it| it.unread.clone()),
-        has_started_unchecked: false,
+        has_discovery: false,
         managed: BTreeSet::new(),
         repairs: !accepts(mirror, Reason::ConfigsNotCopied),
     }
 }
 
-/// Whether a connector's config selects other topics than the spec.
-pub(super) fn has_other_topics(mirror: &KafkaMirror, live: &Config, runtime: &Runtime) -> bool {
-    let desired = filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage));
-    desired.iter().any(|(name, value)| live.get(name) != Some(value))
+/// Whether a connector's config has the spec's source address.
+pub(super) fn has_address(mirror: &KafkaMirror, live: &Config) -> bool {
+    live.get("source.cluster.bootstrap.servers") == Some(&mirror.spec.source.bootstrap_servers)
+}
+
+/// Whether a connector's config has another source, or selects other topics, than the spec.
+pub(super) fn is_outdated(mirror: &KafkaMirror, live: &Config, runtime: &Runtime) -> bool {
+    let desired = filter_configs(TOPICS, &mirror.spec.topic_filter(&runtime.storage));
+    let found = |name: &str| live.get(PATTERNS).filter(|_| name == TOPICS).or(live.get(name));
+    !has_address(mirror, live) || desired.iter().any(|(name, value)| found(name) != Some(value))
 }
 
 fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {
@@ -161,7 +174,7 @@ fn template(
     config.extend(user_config(overrides, managed_by)?);
     check_address(&mirror.spec.source.bootstrap_servers, runtime)?;
     find_class(class, runtime)?;
-    config.extend(filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage)));
+    config.extend(filter_configs(TOPICS, &mirror.spec.topic_filter(&runtime.storage)));
     config.extend(pairs(&[
         ("source.cluster.alias", &alias(mirror, runtime)),
         ("target.cluster.alias", "target"),
@@ -176,9 +189,33 @@ fn template(
     desired.template(config, class, tasks, runtime)
 }
 
+/// Rejects a source address that names the target, before any record is copied. The guard finds
+/// other addresses of the target only once it is measured.
+fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Health> {
+    let ClusterKey { namespace, cluster } = &runtime.cluster;
+    let is_local = runtime.connect.metadata.namespace.as_ref() == Some(namespace);
+    let own = runtime.client.get("bootstrap.servers").map_or("", String::as_str);
+    let services = ["bootstrap", "brokers"].map(|suffix| format!("{cluster}-{suffix}"));
+    let is_target = |address: &&str| {
+        let host = address.rsplit_once(':').map_or(*address, |(host, _)| host).to_lowercase();
+        let host = host.split_once(".svc").map_or(&*host, |(short, _)| short);
+        let is_service = |name: &String| {
+            is_local && host == name
+                || format!(".{host}").ends_with(&format!(".{name}.{namespace}"))
+        };
+        own.split(',').any(|it| it == *address) || services.iter().any(is_service)
+    };
+    let Some(address) = servers.split(',').map(str::trim).find(is_target) else { return Ok(()) };
+    let message = format!(
+        "{address} is the mirror's target, so records would be copied in a loop: correct \
+         source.bootstrapServers"
+    );
+    Err(Health::stalled(Reason::SourceIsTarget, message))
+}
+
 fn managed_by(name: &str) -> Option<&'static str> {
     let is_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
-    if is_any(&["topics", "topic.filter.", "groups", "group.filter."]) {
+    if is_any(&[TOPICS, PATTERNS, "topic.filter.", "groups", "group.filter."]) {
         return Some("spec.topics and spec.groups");
     }
     let is_connection = |it: &str| ["bootstrap", "security", "sasl", "ssl"].contains(&it);
@@ -234,7 +271,7 @@ fn filter_configs(name: &str, filter: &NameFilter) -> Config {
 }
 
 /// Translates a pattern to a Java regular expression that survives a comma-separated list.
-fn regex(pattern: &str) -> String {
+pub(super) fn regex(pattern: &str) -> String {
     let translate = |character: char| match character {
         '*' => ".*".to_owned(),
         '.' => r"\.".to_owned(),

@@ -1,19 +1,20 @@
 //! One round over the KafkaConnectors and KafkaMirrors of a KafkaConnect.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_connect_client::ConnectClient;
+use barnabas_connect_client::{ConnectClient, Connector};
 use barnabas_crds::connect::ConnectNames;
-use barnabas_crds::connector::TargetState;
-use barnabas_crds::{KafkaConnector, KafkaMirror};
+use barnabas_crds::connector::{ConnectorStatus, TargetState};
+use barnabas_crds::{KafkaConnector, KafkaMirror, KafkaMirrorStatus};
 use jiff::{SignedDuration, Timestamp};
 use kube::runtime::events::EventType;
 use kube::{Resource, ResourceExt};
 
 use super::desired::{self, Desired};
-use super::lag::{self, LagSampler, Sample};
+use super::lag::{self, Found, LagSampler, MirrorCheck, Sample};
 use super::report::{Member, Statuses};
 use super::session::{Listing, Session};
 use super::sync::ValueSync;
@@ -23,6 +24,7 @@ use crate::connect::context::{Context, Members};
 use crate::connect::owned::Parent;
 use crate::connect::runtime::{Availability, Runtime};
 use crate::connect::topics;
+use crate::kafka::MirrorTarget;
 use crate::reason::Reason;
 
 /// Interval between rounds at rest, and while something changes.
@@ -160,18 +162,21 @@ impl<'a> Connectors<'a> {
         if session.jobs.configs().any(|config| !session.sync.is_visible(config)) {
             session.sync.probe(client, &runtime.workers, now).await;
         }
-        let names = all_desired(&connectors, &mirrors).map(|it| it.name.as_str()).collect();
-        session.begin(&names, &listing, runtime, now);
-        drop(names);
-        let gates: BTreeSet<String> = mirrors.iter().map(|it| gate::value(&it.0)).collect();
-        self.sampler.open_gates.values().retain(|it| gates.contains(it));
+        let pass = Pass { context, listing: &listing, runtime, sampler: &self.sampler, now };
+        let discoveries = pass.discoveries(&mirrors, &self.mirrors);
+        let all = all_desired(&connectors, &mirrors).chain(&discoveries);
+        session.begin(&all.map(|it| it.name.as_str()).collect(), &listing, runtime, now);
         self.sampler.start(now, |sampler| {
             let pass = Pass { context, listing: &listing, runtime, sampler, now };
             pass.samples(&connectors, &mirrors, &self.mirrors, session, worker)
         });
 
         let pass = Pass { context, listing: &listing, runtime, sampler: &self.sampler, now };
-        pass.await_measurements(&mut mirrors, &self.mirrors);
+        pass.await_checks(&mut mirrors, &self.mirrors);
+        for desired in &discoveries {
+            // The source connector reports the problems of the config, which is the same.
+            session.reconcile(desired, &ConnectorStatus::default(), &listing, runtime, now);
+        }
         pass.run(session, &connectors, &mut self.connectors).await;
         pass.run(session, &mirrors, &mut self.mirrors).await;
         let Session { jobs, sync, .. } = &mut *session;
@@ -185,8 +190,8 @@ impl<'a> Connectors<'a> {
 
     /// Replaces the last measurement of a connector.
     #[cfg(test)]
-    pub(super) fn set_sample(&mut self, connector: &str, sample: crate::kafka::SourceLag) {
-        self.sampler.replace(connector, sample);
+    pub(super) fn set_sample(&mut self, connector: &str, found: Found, now: Timestamp) {
+        self.sampler.replace(connector, found, now);
     }
 
     /// The session of the current KafkaConnect. A recreated one gets a new session.
@@ -210,13 +215,12 @@ impl<'a> Connectors<'a> {
     /// Stops the mirrors that [`guard::check`] rejects.
     fn guard(&mut self, mirrors: &mut Requests<KafkaMirror>, runtime: &Runtime) {
         for (mirror, connectors) in mirrors {
-            let (status, generation) = (self.mirrors.of(mirror), mirror.metadata.generation);
-            if status.observed_generation != generation {
-                self.sampler.forget(mirror.source_connector());
+            let (status, name) = (self.mirrors.of(mirror), mirror.source_connector());
+            if status.observed_generation != mirror.metadata.generation {
+                self.sampler.forget(name.clone());
             }
-            let sample = self.sampler.last(&mirror.source_connector());
-            let Some(health) =
-                guard::check(&status, generation, sample, runtime.cluster_id.as_deref())
+            let found = (self.sampler.last(&name), self.sampler.copies(&name));
+            let Some(health) = guard::check(mirror, &status, found, runtime.cluster_id.as_deref())
             else {
                 continue;
             };
@@ -269,7 +273,7 @@ impl<'a> Connectors<'a> {
             // A measurement from before the outage may belong to an earlier spec.
             self.sampler.forget(mirror.source_connector());
             // Another reason would release a mirror that the guard has stopped.
-            let held = guard::check(&status, generation, None, None);
+            let held = guard::check(mirror, &status, (None, None), None);
             let health = held.as_ref().unwrap_or(health);
             if !is_brief || status.observed_generation != generation {
                 self.mirrors.write_unobserved(self.context, mirror, health, now).await;
@@ -288,8 +292,22 @@ struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// A mirror is measured while it has tasks for the requested source, which shows that the
-    /// workers can reach it too, or if [`guard::may_measure_early`] allows it.
+    /// The discovery connectors of the mirrors whose sources the operator cannot or may not list.
+    fn discoveries(
+        &self,
+        mirrors: &Requests<KafkaMirror>,
+        statuses: &Statuses<KafkaMirror>,
+    ) -> Vec<Desired> {
+        let needed = mirrors.iter().filter_map(|(mirror, connectors)| {
+            let source = connectors.first().filter(|it| it.state == TargetState::Running)?;
+            let (status, live) = (statuses.of(mirror), self.listing.get(&source.name));
+            let is_needed = !guard::may_measure_early(mirror, &status, &self.runtime.scope)
+                || guard::may_skip_measurement(mirror, &status, live);
+            (is_needed && source.config.is_ok()).then(|| gate::discovery(mirror, source))
+        });
+        needed.collect()
+    }
+
     fn samples(
         &self,
         connectors: &Requests<KafkaConnector>,
@@ -306,70 +324,69 @@ impl Pass<'_> {
         let live = listing.iter().filter(|(name, _)| names.contains(name));
         let sinks = live.filter_map(|(name, live)| lag::of_sink(name, live, &client, runtime));
         let of_mirrors = mirrors.iter().map(|(mirror, desired)| {
-            let (name, status) = (mirror.source_connector(), statuses.of(mirror));
-            let is_early = guard::may_measure_early(mirror, &status, &runtime.scope)
-                && desired
-                    .first()
-                    .is_some_and(|it| it.config.is_ok() && it.state != TargetState::Stopped);
-            let is_measured = listing.get(&name).is_some_and(|live| {
-                let servers = live.config.get("source.cluster.bootstrap.servers");
-                (is_early || !live.tasks.is_empty())
-                    && servers == Some(&mirror.spec.source.bootstrap_servers)
-            });
-            let sample = is_measured.then(|| {
-                let admin = connections.admin(&runtime.cluster);
-                let mut target = mirror::target(mirror, runtime, admin, self.sampler.last(&name));
-                let is_new = status.source_cluster_id.is_none() && status.source_address.is_none();
-                let is_new = is_new && target.repairs;
-                target.has_started_unchecked = listing.get(&name).is_some_and(|live| {
-                    !live.tasks.is_empty() && (is_new || gate::is_closed(&live.config))
-                });
-                target.managed = self.context.tenants.managed_topics(&runtime.cluster);
-                lag::of_mirror(
-                    mirror,
-                    target,
-                    status.source_cluster_id,
-                    self.sampler.open_gates.clone(),
-                    worker,
-                    &session.sync.values,
-                    runtime,
-                )
-            });
-            sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))
+            match self.check(mirror, desired, &statuses.of(mirror)) {
+                Some(check) => lag::of_mirror(mirror, check, worker, &session.sync.values, runtime),
+                None => (mirror.source_connector(), Box::pin(ready(Found::default())) as _),
+            }
         });
         sinks.chain(of_mirrors).collect()
     }
 
-    fn await_measurements(
+    /// A mirror is measured while it has tasks for the requested source, which shows that the
+    /// workers can reach it too, or if [`guard::may_measure_early`] allows it.
+    fn check(
         &self,
-        mirrors: &mut Requests<KafkaMirror>,
-        statuses: &Statuses<KafkaMirror>,
-    ) {
-        let Self { listing, runtime, .. } = *self;
+        mirror: &KafkaMirror,
+        desired: &[Desired],
+        status: &KafkaMirrorStatus,
+    ) -> Option<MirrorCheck> {
+        let (listing, runtime, name) = (self.listing, self.runtime, mirror.source_connector());
+        let (live, connections) = (listing.get(&name)?, &self.context.connections);
+        let has_tasks =
+            |it: &Connector| !it.tasks.is_empty() && mirror::has_address(mirror, &it.config);
+        let has_discovery = listing.get(&mirror.discovery_connector()).is_some_and(has_tasks);
+        let is_early = guard::may_measure_early(mirror, status, &runtime.scope)
+            && desired
+                .first()
+                .is_some_and(|it| it.config.is_ok() && it.state != TargetState::Stopped);
+        if !(is_early || has_discovery || has_tasks(live)) {
+            return None;
+        }
+        let admin = connections.admin(&runtime.cluster);
+        let target = MirrorTarget {
+            has_discovery,
+            // A connector can outlive its KafkaMirror if that is recreated at once.
+            is_resuming: live.tasks.is_empty()
+                || status.source_address.is_none() && status.unchecked_since.is_none(),
+            managed: self.context.tenants.managed_topics(&runtime.cluster),
+            ..mirror::target(mirror, status, runtime, admin, self.sampler.last(&name))
+        };
+        Some(MirrorCheck {
+            target,
+            logs: connections.lag(&runtime.cluster),
+            known_id: status.source_cluster_id.clone(),
+            has_fallback: has_discovery && guard::may_skip_measurement(mirror, status, Some(live)),
+        })
+    }
+
+    /// Holds back what has not been checked: starts, new sources, and topics.
+    fn await_checks(&self, mirrors: &mut Requests<KafkaMirror>, statuses: &Statuses<KafkaMirror>) {
+        let Self { listing, runtime, sampler, now, .. } = *self;
         for (mirror, connectors) in mirrors {
-            let mirror: &KafkaMirror = mirror;
-            let (status, sample) =
-                (statuses.of(mirror), self.sampler.last(&mirror.source_connector()));
-            let is_checked = sample.is_some_and(|it| it.copies.is_some())
-                || self.sampler.open_gates.values().contains(&gate::value(mirror));
+            let (status, source) = (statuses.of(mirror), mirror.source_connector());
+            let copies = sampler.copies(&source);
             for desired in connectors {
-                desired.unready = findings::stall(mirror, &status, sample);
-                let live = listing.get(&desired.name).map(|it| guard::LiveConnector {
-                    state: it.status.state,
-                    is_outdated: mirror::has_other_topics(mirror, &it.config, runtime),
-                    is_gated: gate::is_closed(&it.config),
-                });
-                guard::await_measurement(
-                    desired,
-                    live,
-                    mirror,
-                    &status,
-                    sample,
-                    &runtime.scope,
-                    self.now,
-                );
-                if !is_checked && desired.name == mirror.source_connector() {
-                    gate::close(desired, live, mirror, guard::awaits_source(mirror, &status));
+                let live = listing.get(&desired.name);
+                desired.unready = findings::stall(mirror, &status, sampler.last(&source), copies);
+                if desired.unready.is_some() {
+                    desired.without_tasks = None;
+                }
+                if copies.is_none() {
+                    guard::await_check(desired, live, mirror, &status, runtime, now);
+                }
+                if desired.name == source {
+                    let filter = mirror.spec.topic_filter(&runtime.storage);
+                    gate::restrict(desired, copies, live.map(|it| &it.config), &filter);
                 }
             }
         }
@@ -398,8 +415,9 @@ impl Pass<'_> {
                 }
             }
             if reports.len() == connectors.len() {
-                let lag = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
-                statuses.write(self.context, resource, reports, lag.cloned(), self.now).await;
+                let found = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
+                let lag = found.map(|it| it.lag.clone());
+                statuses.write(self.context, resource, reports, lag, self.now).await;
             }
         }
     }

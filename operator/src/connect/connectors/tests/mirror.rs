@@ -1,11 +1,12 @@
-use barnabas_crds::KafkaMirror;
 use barnabas_crds::mirror::{ACCEPT, ACCEPT_GAPS};
+use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
 use serde_json::{Value, json};
 
 use super::worker::Fault;
 use super::world::World;
 use crate::connect::connectors::gate;
-use crate::connect::connectors::mirror::target;
+use crate::connect::connectors::lag::Found;
+use crate::connect::connectors::mirror::{PATTERNS, target};
 use crate::connect::runtime::AccessScope;
 use crate::connect::testing::{connect, grant, resource};
 use crate::kafka::{Admin, Copies, Differences, SourceLag, Transport};
@@ -23,7 +24,7 @@ fn apply(world: &World, changes: &Value) {
     world.api.put("kafkamirrors", ("shop", "old"), new);
 }
 
-/// A world whose mirror has started, which it must not do before its topics exist.
+/// A world whose mirror has connectors, which it must not have before its topics exist.
 async fn started() -> World {
     started_in(World::new()).await
 }
@@ -52,6 +53,18 @@ fn sample(id: &str) -> SourceLag {
     SourceLag { cluster_id: Some(id.to_owned()), copies, ..SourceLag::default() }
 }
 
+fn prepared(topics: &str) -> Copies {
+    Copies { prepared: topics.split(' ').map(str::to_owned).collect(), ..Copies::default() }
+}
+
+async fn prepare(world: &mut World, copies: Copies) -> Value {
+    report(world, SourceLag { copies: Some(copies), ..sample("a") }).await
+}
+
+fn has_discovery(world: &World) -> bool {
+    world.worker.state().connectors.contains_key("old_discovery")
+}
+
 fn stored(world: &World) -> Value {
     world.api.get("kafkamirrors", ("shop", "old")).unwrap()
 }
@@ -71,7 +84,11 @@ async fn stop_and_resume(world: &mut World) {
 }
 
 async fn report(world: &mut World, sample: SourceLag) -> Value {
-    world.operator.set_sample("old_source", sample);
+    world.operator.set_sample(
+        "old_source",
+        Found { lag: Some(sample), unmeasured: None },
+        world.now,
+    );
     world.run(30).await;
     outcome(world)
 }
@@ -91,8 +108,9 @@ async fn configures_both_connectors() {
         assert!(jaas.ends_with(r#"Module required username="u" password="a\"b\\";"#), "{jaas}");
         assert_eq!(world.resolved(name, "target.cluster.sasl.jaas.config"), "worker-secret");
         assert_eq!(world.resolved(name, "source.cluster.alias"), "shop.cdc-connect-Mirror-old");
-        assert_eq!(world.resolved(name, "topics"), r"shop\..*");
     }
+    assert_eq!(world.resolved("old_checkpoint", "topics"), r"shop\..*");
+    measure(&mut world, "a").await;
     apply(&world, &json!({"groups": []}));
     world.run(20).await;
     assert!(world.worker.state().connectors.keys().eq(["old_source"]));
@@ -130,14 +148,91 @@ async fn stops_for_wrong_source_and_remembers_only_first_accepted_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn starts_late_and_warns_if_source_was_never_measured() {
-    let mut world = World::new();
-    world.scope = AccessScope::Owner;
-    let mut world = started_in(world).await;
-    assert_eq!(outcome(&world), json!(["CheckingSource", "STOPPED", null]));
-    world.run(150).await;
-    assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", null]));
-    assert_eq!(stored(&world)["status"]["conditions"][0]["status"], "True");
+async fn starts_without_measurement_only_if_accepted_and_with_prepared_topics() {
+    for (scope, is_tenant) in [(World::new().scope, true), (AccessScope::Owner, false)] {
+        let mut world = World::new();
+        world.scope = scope;
+        world = started_in(world).await;
+        assert_eq!(outcome(&world), json!(["CheckingSource", "STOPPED", null]));
+        world.run(180).await;
+        assert_eq!(outcome(&world), json!(["SourceUnreachable", "STOPPED", null]));
+        assert_eq!(has_discovery(&world), is_tenant);
+
+        annotate(&mut world, ACCEPT, "SourceUnreachable").await;
+        assert_eq!(outcome(&world), json!(["CheckingSource", "STOPPED", null]));
+        assert_eq!(world.resolved("old_discovery", "topics"), r"shop\..*");
+        assert!(world.worker.state().connectors["old_discovery"].config.contains_key(gate::KEY));
+        for (topics, expected) in [("shop.a", r"shop\.a"), ("shop.a shop.b", r"shop\.a,shop\.b")] {
+            let found = Found { lag: None, unmeasured: Some(prepared(topics)) };
+            world.operator.set_sample("old_source", found, world.now);
+            world.run(40).await;
+            assert_eq!(outcome(&world), json!(["Running", "RUNNING", null]));
+            assert_eq!(world.resolved("old_source", "topics"), expected);
+        }
+        assert_eq!(world.worker.state().connectors["old_discovery"].starts, 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn copies_only_prepared_topics_and_keeps_them_without_measurement() {
+    let mut world = started().await;
+    assert_eq!(world.resolved("old_source", "topics"), "(?!)");
+    let withheld = Differences { count: 1, first: Some("shop.b".to_owned()) };
+    let found = prepare(&mut world, Copies { withheld, ..prepared("shop.a") }).await;
+    assert_eq!(found, json!(["ConfigsNotCopied", "RUNNING", "a"]));
+    assert_eq!(world.resolved("old_source", "topics"), r"shop\.a");
+    assert!(!has_discovery(&world));
+    assert_eq!(prepare(&mut world, prepared("shop.a shop.b")).await[0], "Running");
+    assert_eq!(world.resolved("old_source", "topics"), r"shop\.a,shop\.b");
+
+    let before = world.worker.state().connectors.clone();
+    world.restart_operator();
+    world.run(40).await;
+    let prepared = (0..3000).map(|it| format!("shop.{it:0>200}")).collect();
+    let lag = SourceLag { copies: Some(Copies { prepared, ..Copies::default() }), ..sample("a") };
+    world.operator.set_sample("old_source", Found { lag: Some(lag), unmeasured: None }, world.now);
+    world.run(10).await;
+    assert_eq!(outcome(&world)[0], "TooManyTopics");
+    assert_eq!(world.worker.state().connectors, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn keeps_connector_with_patterns_running_until_it_is_measured() {
+    let mut world = started().await;
+    measure(&mut world, "a").await;
+    world.restart_operator();
+    let before = {
+        let mut state = world.worker.state();
+        let source = state.connectors.get_mut("old_source").unwrap();
+        let patterns = source.config.remove(PATTERNS).unwrap();
+        source.config.insert("topics".to_owned(), patterns);
+        state.connectors.clone()
+    };
+    world.run(60).await;
+    assert_eq!(world.worker.state().connectors, before);
+    assert_eq!(prepare(&mut world, prepared("shop.a")).await, json!(["Running", "RUNNING", "a"]));
+    assert_eq!(world.resolved("old_source", "topics"), r"shop\.a");
+}
+
+#[tokio::test(start_paused = true)]
+async fn stops_for_recreated_copy_until_it_is_accepted() {
+    let with_id = |id: &str| {
+        let copies = Copies { ids: [("shop.t".into(), id.into())].into(), ..prepared("shop.t") };
+        let topic_ids = [("shop.t".to_owned(), None)].into();
+        SourceLag { topic_ids, copies: Some(copies), ..sample("a") }
+    };
+    let recorded = |world: &World| stored(world)["status"]["targetTopicIds"]["shop.t"].take();
+    let mut world = started().await;
+    report(&mut world, with_id("1")).await;
+    let recreated = Copies { recreated: Some("shop.t".to_owned()), ..Copies::default() };
+    let stopped = json!(["TargetRecreated", "STOPPED", "a"]);
+    assert_eq!(prepare(&mut world, recreated).await, stopped);
+    world.restart_operator();
+    world.run(60).await;
+    assert_eq!((outcome(&world), recorded(&world)), (stopped, json!("1")));
+    annotate(&mut world, ACCEPT, "TargetRecreated").await;
+    assert_eq!(report(&mut world, with_id("2")).await, json!(["Running", "RUNNING", "a"]));
+    assert_eq!(recorded(&world), "2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -154,10 +249,7 @@ async fn stalls_without_stopping_when_source_is_lost() {
     stop_and_resume(&mut world).await;
     world.run(150).await;
     assert_eq!(outcome(&world), json!(["SourceUnreachable", "STOPPED", "a"]));
-    annotate(&mut world, ACCEPT, "SourceUnreachable").await;
-    assert_eq!(outcome(&world), json!(["Starting", "RUNNING", "a"]), "the topics are unchecked");
-    world.run(20).await;
-    assert_eq!(outcome(&world), json!(["Running", "RUNNING", "a"]));
+    assert_eq!(measure(&mut world, "a").await, json!(["Running", "RUNNING", "a"]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -218,51 +310,25 @@ async fn stalls_without_stopping_while_target_lacks_configs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn delays_new_topic_selection_until_measured_or_accepted() {
-    let mut world = started().await;
-    measure(&mut world, "a").await;
-    apply(&world, &json!({"topics": ["*"]}));
-    world.run(20).await;
-    assert_eq!(outcome(&world), json!(["CheckingSource", "RUNNING", "a"]));
-    assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
-    world.run(150).await;
-    assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", "a"]));
-    assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
-    world.worker.state().task_config = Some([].into());
-    annotate(&mut world, ACCEPT, "SourceUnreachable").await;
-    assert_eq!(world.resolved("old_source", "topics"), ".*");
-    let is_gated =
-        |world: &World| gate::is_closed(&world.worker.state().connectors["old_source"].config);
-    assert!(is_gated(&world), "the new topics are unchecked");
-    world.worker.state().task_config = None;
-    world.run(40).await;
-    assert!(!is_gated(&world));
-}
-
-#[tokio::test(start_paused = true)]
-async fn copies_nothing_from_unmeasured_source_until_topics_of_tasks_are_checked() {
-    let source = |world: &World| world.worker.state().connectors["old_source"].clone();
-    for scope in [World::new().scope, AccessScope::Owner] {
-        let mut world = World::new();
-        world.scope = scope;
-        world.worker.state().task_config = Some([].into());
-        world = started_in(world).await;
-        for topics in ["shop.a", "shop.b"] {
-            apply(&world, &json!({"topics": [topics]}));
-            world.run(90).await;
-            world.restart_operator();
-            let gated = source(&world);
-            world.run(20).await;
-            assert_eq!(source(&world), gated, "the tasks are not restarted");
-            assert!(gate::is_closed(&gated.config));
-            assert_eq!(outcome(&world), json!(["Starting", "RUNNING", null]));
-
-            world.worker.state().task_config = None;
-            world.run(40).await;
-            assert!(!gate::is_closed(&source(&world).config));
-            // Connect lists the tasks of this spec after the next edit too.
-            world.worker.state().task_config = Some(gated.config);
-        }
+async fn delays_new_topic_selection_and_address_until_measured() {
+    for (edit, name, value) in [
+        (json!({"topics": ["*"]}), PATTERNS, ".*"),
+        (
+            json!({"source": {"bootstrapServers": "127.0.0.2:9091"}}),
+            "source.cluster.bootstrap.servers",
+            "127.0.0.2:9091",
+        ),
+    ] {
+        let mut world = started().await;
+        measure(&mut world, "a").await;
+        apply(&world, &edit);
+        world.run(20).await;
+        assert_eq!(outcome(&world), json!(["CheckingSource", "RUNNING", "a"]));
+        world.run(150).await;
+        assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", "a"]));
+        assert_ne!(world.resolved("old_source", name), value);
+        assert_eq!(measure(&mut world, "a").await[0], "Running");
+        assert_eq!(world.resolved("old_source", name), value);
     }
 }
 
@@ -282,7 +348,8 @@ async fn creates_only_topics_that_workers_could_create() {
         let mut runtime = world.runtime();
         runtime.scope = AccessScope::Tenant(grant(&tenant));
         runtime.connect = connect(&spec).into();
-        let target = target(&mirror, &runtime, Admin::new("", Transport::default()), None);
+        let (status, admin) = (KafkaMirrorStatus::default(), Admin::new("", Transport::default()));
+        let target = target(&mirror, &status, &runtime, admin, None);
         let compares = (target.may_compare)(name);
         assert_eq!((compares, compares && (target.may_create)(name)), expected, "{tenant} {spec}");
     }
@@ -295,11 +362,14 @@ async fn never_starts_with_address_of_target() {
         ("events:9093", "SourceIsTarget"),
         ("127.0.0.1:9091, events-bootstrap.kafka.svc.cluster.local:9091", "SourceIsTarget"),
         ("events-a-0.events-brokers.kafka:9091", "SourceIsTarget"),
-        ("127.0.0.2:9091", "Running"),
+        ("127.0.0.2:9091", "CheckingSource"),
     ] {
         apply(&world, &json!({"source": {"bootstrapServers": servers}}));
         world.run(40).await;
         let live = world.resolved("old_source", "source.cluster.bootstrap.servers");
-        assert_eq!((&outcome(&world)[0], live == servers), (&json!(reason), reason == "Running"));
+        assert_eq!(
+            (&outcome(&world)[0], live == servers),
+            (&json!(reason), reason != "SourceIsTarget")
+        );
     }
 }

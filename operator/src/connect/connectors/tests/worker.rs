@@ -41,8 +41,6 @@ pub(super) struct WorkerState {
     pub fault: Fault,
     /// A value of `password` that validation rejects and quotes.
     pub wrong_password: Option<String>,
-    /// Replaces the connector's config as that of its task.
-    pub task_config: Option<Config>,
 }
 
 #[derive(Debug, Default)]
@@ -92,10 +90,6 @@ impl WorkerState {
     fn handle(&mut self, method: &str, path: &[&str], body: &Value) -> (u16, Value) {
         match (method, path) {
             ("GET", ["connectors"]) => return (200, self.listing()),
-            ("GET", ["connectors", name, "tasks"]) => {
-                let config = self.connectors.get(*name).map(|it| &it.config);
-                return (200, json!([{"config": self.task_config.as_ref().or(config)}]));
-            }
             ("PUT", ["connector-plugins", ..]) => return (200, self.validate(body)),
             ("POST", ["connectors"]) => {
                 let name = body["name"].as_str().unwrap();
