@@ -33,6 +33,7 @@ pub(crate) struct Layout<'a> {
 pub(crate) struct Node {
     pub(crate) broker: Broker,
     pub(crate) rack: usize,
+    machine: usize,
     pub(crate) load: Metrics,
     pub(crate) parts: BTreeSet<usize>,
     /// The size of the original replicas that the plan removes.
@@ -182,6 +183,23 @@ impl<'a> Layout<'a> {
         self.parts[part].replicas.iter().filter(|it| self.nodes[**it].rack == rack).count()
     }
 
+    /// The partition's replicas on the machine of `node`.
+    pub(crate) fn on_machine(&self, part: usize, node: usize) -> usize {
+        let machine = self.nodes[node].machine;
+        self.parts[part].replicas.iter().filter(|it| self.nodes[**it].machine == machine).count()
+    }
+
+    /// Orders brokers by the partition's replicas in their racks, then on their machines.
+    pub(crate) fn crowding(&self, part: usize, node: usize) -> (usize, usize) {
+        (self.in_rack(part, node), self.on_machine(part, node))
+    }
+
+    /// Whether a move would spread the partition less evenly over the machines.
+    pub(crate) fn crowds_machine(&self, part: usize, from: usize, to: usize) -> bool {
+        self.nodes[from].machine != self.nodes[to].machine
+            && self.on_machine(part, to) >= self.on_machine(part, from)
+    }
+
     /// The part of [`Self::may_move`] that is the same for all brokers in the rack of `to`.
     pub(crate) fn may_enter_rack(&self, part: usize, from: usize, to: usize) -> bool {
         self.parts[part].is_movable
@@ -189,8 +207,13 @@ impl<'a> Layout<'a> {
                 || self.in_rack(part, to) < self.in_rack(part, from))
     }
 
-    /// Whether an optional move respects racks, placement and capacity.
+    /// Whether a move for balance respects all goals that precede balance.
     pub(crate) fn may_move(&self, part: usize, from: usize, to: usize) -> bool {
+        self.is_safe_move(part, from, to) && !self.crowds_machine(part, from, to)
+    }
+
+    /// Whether an optional move respects racks, placement and capacity.
+    pub(crate) fn is_safe_move(&self, part: usize, from: usize, to: usize) -> bool {
         self.may_enter_rack(part, from, to)
             && self.is_eligible(part, to)
             && self.fits(part, to, FILL_PERCENT)
@@ -268,9 +291,10 @@ fn nodes(model: &Model) -> Vec<Node> {
     for &id in model.partitions.iter().flat_map(|partition| &partition.replicas) {
         brokers.entry(id).or_insert_with(|| Broker { id, is_down: true, ..Broker::default() });
     }
-    let mut racks = BTreeMap::new();
+    let (mut racks, mut machines) = (BTreeMap::new(), BTreeMap::new());
     let node = |(index, broker): (usize, Broker)| Node {
         rack: broker.rack.clone().map_or(index, |name| *racks.entry(name).or_insert(index)),
+        machine: broker.machine.map_or(index, |id| *machines.entry(id).or_insert(index)),
         broker,
         load: Metrics::default(),
         parts: BTreeSet::new(),

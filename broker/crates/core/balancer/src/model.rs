@@ -35,6 +35,8 @@ pub struct Broker {
     pub id: i32,
     /// `broker.rack`. A broker without one counts as its own rack.
     pub rack: Option<String>,
+    /// Equal for brokers that share a machine. A broker without one is alone on its machine.
+    pub machine: Option<i32>,
     /// The space for replicas, including what they already use. `None` if unknown.
     pub capacity_bytes: Option<u64>,
     /// Keeps its replicas and gets no new ones. Its partitions are not moved for balance.
@@ -104,8 +106,11 @@ impl Partition {
 pub enum Scope {
     /// Only leaving, drained and demoted brokers, replication factors and allowed brokers.
     Required,
-    /// Also racks, disk capacity and, if the brokers differ by more than 10 %, balance.
+    /// Also racks, disk capacity and, if the brokers differ by more than 10 %, balance. Replicas
+    /// that share a machine are separated only if one of these goals starts a rebalance.
     Balance,
+    /// Like `Balance`, but a user asked for it, so shared machines also start a rebalance.
+    Requested,
     /// Like `Balance`, but for a rebalance under way: it continues down to the 5 % target.
     Continue,
 }

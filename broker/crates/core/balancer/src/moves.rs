@@ -69,6 +69,8 @@ pub enum Reason {
     Racks,
     /// A broker's volume is nearly full.
     Capacity,
+    /// Replicas share a machine needlessly.
+    Machines,
     /// Replica counts differ.
     Replicas,
     /// Preferred leader counts differ.
@@ -96,6 +98,7 @@ impl fmt::Display for Reason {
             Self::Demotion => "leader evacuation",
             Self::Racks => "racks",
             Self::Capacity => "disk capacity",
+            Self::Machines => "shared machine",
             Self::Replicas => "replica count",
             Self::Leaders => "leaders",
             Self::Bytes => "bytes",

@@ -17,7 +17,10 @@ pub fn plan(model: &Model, scope: Scope) -> Result<Plan, Infeasible> {
     required::satisfy(&mut layout)?;
     if scope != Scope::Required {
         layout.mark_movable();
-        if scope == Scope::Continue || improve(&mut layout, Level::Trigger) {
+        if scope == Scope::Continue
+            || improve(&mut layout, Level::Trigger)
+            || scope == Scope::Requested && safety::spread_machines(&mut layout)
+        {
             while improve(&mut layout, Level::Target) {}
         }
     }
@@ -29,6 +32,7 @@ fn improve(layout: &mut Layout<'_>, level: Level) -> bool {
     let tolerance = &Tolerance::new(layout, level);
     safety::spread_racks(layout)
         || safety::free_disks(layout, level)
+        || level == Level::Target && safety::spread_machines(layout)
         || even_out(layout, tolerance, REPLICAS, move_replica)
         || leaders::reorder(layout, tolerance)
         || even_out(layout, tolerance, LEADERS, leaders::swap_unreplicated)

@@ -82,7 +82,7 @@ fn reassign(
         let replicas = layout.parts[part].replicas.iter().enumerate();
         let surplus = replicas.max_by_key(|&(position, &node)| {
             let load = layout.nodes[node].load[REPLICAS];
-            (!layout.is_in_sync(part, node), layout.in_rack(part, node), position > 0, load)
+            (!layout.is_in_sync(part, node), layout.crowding(part, node), position > 0, load)
         });
         let surplus = surplus.map(|(_, node)| *node);
         layout.edit(part, reason, |replicas| replicas.retain(|node| Some(*node) != surplus));
@@ -106,7 +106,7 @@ fn destination(layout: &Layout<'_>, part: usize, racks: usize) -> Result<usize, 
         .min_by_key(|&node| {
             let load = layout.nodes[node].load;
             let of_topic = layout.topic_load(part, node)[REPLICAS];
-            (layout.in_rack(part, node), load[REPLICAS] + of_topic, load[BYTES])
+            (layout.crowding(part, node), load[REPLICAS] + of_topic, load[BYTES])
         });
     best.ok_or_else(|| {
         let usable = current.chain(eligible);

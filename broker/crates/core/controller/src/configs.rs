@@ -9,6 +9,8 @@ use barnabas_metadata::config::{self, AlterOp, ClientMetricsConfig, Layers, Scop
 use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs,
 };
+use barnabas_metadata::machines::COLOCATED_BROKERS;
+pub(crate) use barnabas_metadata::min_isr::MIN_ISR;
 use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
@@ -30,8 +32,6 @@ use crate::record_budget::RecordBudget;
 use crate::tenant_policy::UsageLedger;
 use crate::{ApiError, Controller, ControllerResult};
 
-/// The one topic config that leaders and the controller have to agree on.
-pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 pub(crate) const UNCLEAN: &str = "unclean.leader.election.enable";
 
 /// The largest dynamic `log.cleaner.threads`. Not part of the config's definition, because stored
@@ -183,6 +183,10 @@ impl Controller {
         if after.get(MIN_ISR) != stored.get(MIN_ISR) {
             self.clear_elr(resource, after.get(MIN_ISR), &mut records);
         }
+        if config_names.contains(MIN_ISR) && *resource == ConfigResource::default_broker() {
+            // This value also supersedes an edit of the files that is still waiting for replicas.
+            records.extend(self.file_min_isr().handled_record());
+        }
         records.extend(durability::change_record(resource, &stored, &after, self.next_offset));
         Ok(records)
     }
@@ -202,7 +206,10 @@ impl Controller {
                 config::check_dynamic(name, is_cluster_default).map_err(to_api_error)?;
                 check_cleaner_threads(name, value).map_err(to_api_error)?;
                 if name == config::LOG_DURABLE_ACKS {
-                    self.check_upgraded(name, Release::V0_6)?;
+                    self.check_upgraded(name, Release::V0_6, &self.config.quorum.voters)?;
+                } else if name == COLOCATED_BROKERS {
+                    // Earlier brokers hide the value, so the operator would keep setting it.
+                    self.check_upgraded(name, Release::V0_6, &[])?;
                 }
             }
             self.check_broker_min_isr(name, op, is_cluster_default)?;

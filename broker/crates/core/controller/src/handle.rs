@@ -63,6 +63,18 @@ impl Controller {
         ) {
             outcome.records.extend(self.migrate()?);
         }
+        // Heartbeats cover the rare causes, such as the deletion of an under-replicated topic.
+        if matches!(
+            request,
+            Request::AlterPartition(_)
+                | Request::BrokerHeartbeat(_)
+                | Request::BrokerRegistration(_)
+                | Request::ControllerRegistration(_)
+        ) {
+            let records = self.follow_file_min_isr();
+            self.apply(&records)?;
+            outcome.records.extend(records);
+        }
         self.schedule.record_write(now_ms, !outcome.records.is_empty());
         if outcome.records.iter().any(allows_unclean) {
             self.schedule.elect_unclean_soon(now_ms);

@@ -22,6 +22,7 @@ mod feature;
 mod handle;
 mod link;
 mod migration;
+mod min_isr;
 mod mixed;
 mod outcome;
 mod partition;

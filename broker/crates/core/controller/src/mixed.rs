@@ -19,14 +19,20 @@ impl Controller {
         nodes.check(feature).map_err(|error| ApiError::new(code, error.to_string()))
     }
 
-    /// Rejects the config `name` until all brokers and voters have announced `release` or a later
+    /// Rejects the config `name` until all brokers and `voters` have announced `release` or a later
     /// one. Voters are not checked if controllers do not register.
-    pub(crate) fn check_upgraded(&self, name: &str, release: Release) -> Result<(), ApiError> {
+    pub(crate) fn check_upgraded(
+        &self,
+        name: &str,
+        release: Release,
+        voters: &[i32],
+    ) -> Result<(), ApiError> {
         let cluster = &self.state.cluster;
         let brokers = cluster.brokers().map(|it| ("broker", it.id, it.release()));
         let registers = self.metadata_version().supports_controller_registration();
-        let voters = self.config.quorum.voters.iter().copied();
         let controllers = voters
+            .iter()
+            .copied()
             .filter(|id| registers && *id != self.config.node_id)
             .map(|id| ("controller", id, cluster.controller(id).and_then(|it| it.release())));
         let mut nodes = brokers.chain(controllers);

@@ -3,8 +3,9 @@
 //! The guarantees of Kafka's `StripedReplicaPlacer` hold: distinct brokers per partition, leaders
 //! on unfenced brokers, and replicas on as many racks as possible. In addition:
 //!
+//! * Replicas are on as many machines as the racks and the unfenced brokers allow.
 //! * Leaders are balanced across brokers even if racks differ in size, and replicas are as balanced
-//!   as the racks allow.
+//!   as the racks and machines allow.
 //! * Partitions with the same leader have different second replicas, so that a failed broker's
 //!   leaderships are spread over many brokers.
 //! * Among brokers with an equal share of the topic, the one with the lowest total load is chosen,
@@ -26,6 +27,8 @@ use crate::ApiError;
 pub(crate) struct UsableBroker<'a> {
     pub(crate) id: i32,
     pub(crate) rack: Option<&'a str>,
+    /// Equal for brokers that share a machine.
+    pub(crate) machine: i32,
     pub(crate) fenced: bool,
 }
 
@@ -96,6 +99,7 @@ pub(crate) fn place<'a>(
 struct Candidate {
     id: i32,
     rack: usize,
+    machine: i32,
     fenced: bool,
     topic: Load,
     total: Load,
@@ -123,6 +127,7 @@ impl Placer {
         let candidates = brokers.iter().map(|broker| Candidate {
             id: broker.id,
             rack: racks.binary_search(&broker.rack.unwrap_or_default()).unwrap_or(0),
+            machine: broker.machine,
             fenced: broker.fenced,
             topic: load(&loads.topic, broker.id),
             total: load(&loads.total, broker.id),
@@ -150,8 +155,11 @@ impl Placer {
         while chosen.len() < factor {
             let follower = self.pick(&chosen, |broker| {
                 let (topic, total) = (broker.topic.replicas, broker.total.replicas);
+                let shares = |index: &&usize| self.brokers[**index].machine == broker.machine;
+                let on_machine = chosen.iter().filter(shares).count();
                 // On a tie, spare the broker with fewer leaders: it will get replicas as a leader.
-                (in_rack[broker.rack], broker.fenced, topic, Reverse(broker.topic.leaders), total)
+                let load = (topic, Reverse(broker.topic.leaders), total);
+                (in_rack[broker.rack], broker.fenced, on_machine, load)
             });
             let Some(follower) = follower else { break };
             self.add_replica(follower, &mut in_rack);

@@ -66,7 +66,7 @@ pub fn is_outdated<'a>(mut features: impl Iterator<Item = (&'a String, i16)> + C
     }
 }
 
-/// The record that stores a level of one of the [`OWN_FEATURES`].
+/// The record that stores the level of a feature that Apache Kafka does not have.
 #[must_use]
 pub fn level_record(feature: &str, level: i16) -> MetadataRecord {
     reserved::record(LEVELS_RESOURCE, feature, Some(level.to_string()))

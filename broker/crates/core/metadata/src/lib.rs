@@ -12,6 +12,8 @@ mod levels;
 pub mod link;
 mod link_state;
 pub mod live;
+pub mod machines;
+pub mod min_isr;
 pub mod mixed;
 pub mod quota;
 pub mod record;

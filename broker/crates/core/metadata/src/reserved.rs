@@ -17,6 +17,9 @@ pub const PLACEMENT_FEATURE: &str = "barnabas.group.placement";
 pub(crate) const RELEASE_FEATURE: &str = "barnabas.release";
 /// The feature whose highest level is 1 if a broker's static `barnabas.log.durable.acks` is true.
 pub const DURABLE_DEFAULT_FEATURE: &str = "barnabas.durable.default";
+/// The feature whose highest level in a registration is the [value](crate::min_isr) of
+/// `min.insync.replicas` in the node's file. Its stored level is the value that was last handled.
+pub const FILE_MIN_ISR_FEATURE: &str = "barnabas.file.min.isr";
 /// The feature that the controller lists in a registration while the broker is eligible to lead
 /// despite a crash, and has not been unfenced since.
 pub const CRASH_RECOVERY_FEATURE: &str = "barnabas.crash.recovery";
@@ -52,7 +55,8 @@ pub const RESTORED_LINK: &str = "(restored)";
 
 /// `ConfigResource.Type.BROKER`, the type of all resources below.
 const BROKER_RESOURCE: i8 = 4;
-/// Holds the levels of [`FORMAT_FEATURE`], [`EXTENSIONS_FEATURE`] and [`PLACEMENT_FEATURE`].
+/// Holds the levels of [`FORMAT_FEATURE`], [`EXTENSIONS_FEATURE`], [`PLACEMENT_FEATURE`] and
+/// [`FILE_MIN_ISR_FEATURE`].
 pub(crate) const LEVELS_RESOURCE: &str = "-4";
 /// Holds the phase and the source of a cluster restore.
 pub(crate) const RESTORE_RESOURCE: &str = "restore";

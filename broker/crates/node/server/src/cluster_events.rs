@@ -53,6 +53,11 @@ impl ClusterEventLog {
         if (before.format_level(), before.extensions_level()) != (format, extensions) {
             tracing::info!(format, extensions, "feature levels changed");
         }
+        if let (Some(from), Some(to)) = (before.default_min_isr(), after.default_min_isr())
+            && from != to
+        {
+            tracing::info!(from, to, "the cluster-wide min.insync.replicas changed");
+        }
         let summary = ChangeSummary::between(before, after, changes);
         if !summary.is_empty() {
             self.pending.lock().unpoisoned().merge(summary);

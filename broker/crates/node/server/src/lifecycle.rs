@@ -6,6 +6,7 @@ mod controllers;
 mod failure_detector;
 mod heartbeat;
 mod idle_ids;
+mod min_isr;
 mod publish;
 mod registration;
 pub mod unenforced;
@@ -133,8 +134,12 @@ pub async fn start(
     publish::start(Arc::clone(&node), Arc::clone(&events), published, applied, replace);
     let is_controller = !controller_listeners.is_empty();
     if is_controller {
-        let registered =
-            controllers::keep_registered(Arc::clone(&node), controller_listeners, watcher.clone());
+        let registered = controllers::keep_registered(
+            Arc::clone(&node),
+            controller_listeners,
+            watcher.clone(),
+            registration.is_none(),
+        );
         machine::spawn(registered);
         let listener = options.inter_broker_listener;
         let options =
@@ -173,6 +178,7 @@ pub async fn start(
         joined = heartbeats.join(&registration, options.registration_timeout) => joined?,
         error = lifecycle.failed() => return Err(error),
     }
+    min_isr::report(&heartbeats.node);
     for restriction in unenforced::restrictions(
         &heartbeats.node.cluster.image.load(),
         &*heartbeats.node.security.authorizer,

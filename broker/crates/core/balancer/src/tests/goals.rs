@@ -160,3 +160,38 @@ fn reserves_full_local_size_for_tiered_replica() {
     let shortage = plan(&model, Scope::Required).unwrap_err().shortage;
     assert_eq!(shortage, Shortage::Capacity { needed_bytes: 100 * MIB });
 }
+
+/// Four brokers in one rack, of which 0 and 3 share a machine.
+fn on_three_machines(replicas: &[i32]) -> Model {
+    let mut model = one_partition(4, 1, replicas);
+    model.brokers.iter_mut().for_each(|it| it.machine = Some(it.id % 3));
+    model
+}
+
+#[test]
+fn shared_machine_starts_only_requested_rebalance() {
+    let model = on_three_machines(&[0, 1, 3]);
+    assert_eq!(plan(&model, Scope::Balance).unwrap().moves, []);
+    for scope in [Scope::Requested, Scope::Continue] {
+        assert_eq!(only_move(&model, scope), (vec![0, 1, 2], Reason::Machines));
+    }
+}
+
+#[test]
+fn replication_factor_changes_prefer_different_machines() {
+    for (replicas, factor, expected) in [(&[0, 3, 1][..], 2, &[0, 1][..]), (&[3, 1], 3, &[3, 1, 2])]
+    {
+        let mut model = on_three_machines(replicas);
+        model.partitions[0].replication_factor = Some(factor);
+        assert_eq!(only_move(&model, Scope::Required).0, expected);
+    }
+}
+
+#[test]
+fn machines_block_neither_drain_nor_relief_of_full_volume() {
+    let mut model = on_three_machines(&[0, 1, 2]);
+    model.brokers[2].capacity_bytes = Some(110 * MIB);
+    assert_eq!(only_move(&model, Scope::Requested), (vec![0, 1, 3], Reason::Capacity));
+    model.brokers[2].is_leaving = true;
+    assert_eq!(only_move(&model, Scope::Required), (vec![0, 1, 3], Reason::Leaving));
+}

@@ -78,8 +78,13 @@ fn noise_causes_no_moves() {
 fn plans_respect_constraints_and_are_final() {
     let mut feasible = 0;
     for seed in 0..300 {
-        let before = arbitrary(&mut Random(seed));
-        let scope = [Scope::Required, Scope::Balance, Scope::Continue][seed as usize % 3];
+        let mut random = Random(seed);
+        let mut before = arbitrary(&mut random);
+        for broker in before.brokers.iter_mut().filter(|_| seed % 8 < 4) {
+            broker.machine = Some(random.below(5) as i32);
+        }
+        let scopes = [Scope::Required, Scope::Balance, Scope::Requested, Scope::Continue];
+        let scope = scopes[seed as usize % 4];
         let mut reversed = before.clone();
         reversed.brokers.reverse();
         reversed.partitions.reverse();
@@ -98,6 +103,37 @@ fn plans_respect_constraints_and_are_final() {
         assert!((0..rounds).any(|_| run(&mut after, scope).moves.is_empty()), "seed {seed}");
     }
     assert!(feasible > 150, "{feasible}");
+}
+
+#[test]
+fn requested_rebalance_separates_replicas_and_stays_balanced() {
+    for seed in 0..60 {
+        let mut random = Random(seed);
+        let (count, each) = (1 + random.below(5) as i32, 2 + random.below(2) as i32);
+        let mut model = cluster(count * each, random.below(2) as i32);
+        model.brokers.iter_mut().for_each(|it| it.machine = Some(it.id % count));
+        let factor = (2 + random.below(2)).min(model.brokers.len() as u64);
+        for _ in 0..40 * model.brokers.len() {
+            add(&mut model, "orders", &random.replicas(factor, count * each, 0), MIB);
+        }
+        let assert_separated = |model: &Model| {
+            for it in &model.partitions {
+                let machines: BTreeSet<_> = it.replicas.iter().map(|id| id % count).collect();
+                assert_eq!(machines.len() as u64, factor.min(count as u64), "seed {seed}: {it:?}");
+            }
+        };
+        let plan = run(&mut model, Scope::Requested);
+        assert_separated(&model);
+        // Otherwise the brokers may differ by just under what starts a rebalance.
+        if !plan.moves.is_empty() {
+            assert_even(&model);
+        }
+        if model.brokers.len() as u64 > factor {
+            model.brokers[0].is_leaving = true;
+            run(&mut model, Scope::Required);
+            assert_separated(&model);
+        }
+    }
 }
 
 fn check_move(model: &Model, it: &Move, scope: Scope) {

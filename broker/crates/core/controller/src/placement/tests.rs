@@ -1,13 +1,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_metadata::machines::COLOCATED_BROKERS;
+use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 use super::*;
+use crate::tests::{Cluster, topic};
 
 const RACKS: [&str; 4] = ["a", "b", "c", "d"];
 
 fn broker(id: i32, rack: usize, fenced: bool) -> UsableBroker<'static> {
-    UsableBroker { id, rack: Some(RACKS[rack]), fenced }
+    UsableBroker { id, rack: Some(RACKS[rack]), machine: id, fenced }
 }
 
 /// Places `count` partitions in a cluster that has `others` partitions on a removed broker.
@@ -105,6 +109,80 @@ proptest! {
             prop_assert!(most <= 3, "{failed} leaves its partitions to {next:?}");
         }
     }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
+
+    #[test]
+    fn uses_all_machines_that_racks_allow(
+        layout in proptest::collection::vec(0_usize..6, 1..12),
+        racks in 1_usize..4,
+        count in 1_usize..40,
+        factor in 1_usize..6,
+        others in 0_usize..12,
+    ) {
+        let on = |(id, machine): (i32, &usize)| {
+            UsableBroker { machine: *machine as i32, ..broker(id, machine % racks, false) }
+        };
+        let brokers: Vec<_> = (0..).zip(&layout).map(on).collect();
+        let factor = factor.min(brokers.len());
+        let placed = place_all(&brokers, count, factor as i16, others).unwrap();
+        let all: BTreeSet<usize> = layout.iter().copied().collect();
+        for replicas in &placed {
+            let used: Vec<usize> = replicas.iter().map(|id| layout[*id as usize]).collect();
+            let distinct: BTreeSet<usize> = used.iter().copied().collect();
+            for rack in 0..racks {
+                let here = |it: &&usize| **it % racks == rack;
+                let most = used.iter().filter(here).count().min(all.iter().filter(here).count());
+                prop_assert_eq!(distinct.iter().filter(here).count(), most);
+            }
+            let [spanned, available] = [&distinct, &all]
+                .map(|it| it.iter().map(|machine| machine % racks).collect::<BTreeSet<_>>().len());
+            prop_assert_eq!(spanned, available.min(factor));
+        }
+        let leaders = counts(placed.iter().map(|replicas| replicas[0]), brokers.len());
+        prop_assert!(spread(&leaders) <= 1, "{leaders:?}");
+    }
+
+    #[test]
+    fn balances_replicas_across_equal_machines(
+        machines in 1_i32..5,
+        on_machine in 1_i32..4,
+        count in 1_usize..60,
+        factor in 1_i16..6,
+    ) {
+        let total = machines * on_machine;
+        let on = |id| UsableBroker { machine: id % machines, ..broker(id, 0, false) };
+        let brokers: Vec<_> = (0..total).map(on).collect();
+        let placed = place_all(&brokers, count, factor.min(total as i16), 0).unwrap();
+        let replicas = counts(placed.iter().flatten().copied(), brokers.len());
+        prop_assert!(spread(&replicas) <= 2, "{replicas:?} {placed:?}");
+    }
+}
+
+#[test]
+fn colocated_brokers_split_the_replicas_of_their_machine() {
+    let mut cluster = Cluster::new(4);
+    for id in 0..4 {
+        let request = crate::tests::registration(id, 1);
+        cluster.register_with(BrokerRegistrationRequest { rack: None, ..request });
+    }
+    cluster.configure(4, "", COLOCATED_BROKERS, Some("0+3"));
+    cluster.create(topic("t", 12, 3));
+    let partitions = &cluster.controller.state().topics.by_name("t").unwrap().partitions;
+    assert_eq!(counts(partitions.values().flat_map(|it| it.replicas.clone()), 4), [6, 12, 12, 6]);
+    assert_eq!(counts(partitions.values().map(|it| it.leader), 4), [3; 4]);
+}
+
+#[test]
+fn shares_machine_rather_than_use_fenced_broker() {
+    let brokers = [
+        broker(0, 0, false),
+        UsableBroker { machine: 0, ..broker(1, 0, false) },
+        broker(2, 0, true),
+    ];
+    assert_eq!(counts(place_all(&brokers, 4, 2, 0).unwrap().concat(), 3), [4, 4, 0]);
 }
 
 #[test]

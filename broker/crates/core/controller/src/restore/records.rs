@@ -7,6 +7,7 @@ use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, QuotaEntity, ResourceConfigs,
 };
+use barnabas_metadata::machines::COLOCATED_BROKERS;
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 use barnabas_metadata::reserved::{PLACEMENT_RESOURCE, StoredEntry};
 use barnabas_metadata::restore::{HOLD_CONFIG, has_legacy_placement};
@@ -96,7 +97,7 @@ fn is_missing_config(state: &Image, config: &ConfigRecord) -> bool {
         // The source's backup retention would override that of the new cluster.
         ConfigResourceType::Broker => {
             config.resource_name.is_empty()
-                && config.name != HOLD_CONFIG
+                && ![HOLD_CONFIG, COLOCATED_BROKERS].contains(&config.name.as_str())
                 && !config.name.starts_with("barnabas.backup.")
         }
         ConfigResourceType::ClientMetrics | ConfigResourceType::Group => true,

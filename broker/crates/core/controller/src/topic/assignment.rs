@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::TopicImage;
+use barnabas_metadata::machines::{COLOCATED_BROKERS, Machines};
 use barnabas_metadata::record::PartitionRecord;
 use barnabas_wire::{ErrorCode, Uuid};
 
@@ -45,9 +46,13 @@ impl Controller {
                 && (!broker.fenced || is_seeded(Bug::SkipStoppedBrokers));
             !is_leaving && !all_cordoned && eligible.is_none_or(|ids| ids.contains(&broker.id))
         });
+        let layers = self.layers();
+        let machines = layers.get(COLOCATED_BROKERS).and_then(|(text, _)| Machines::parse(text));
+        let machines = machines.unwrap_or_default();
         let brokers = brokers.map(|broker| UsableBroker {
             id: broker.id,
             rack: broker.rack.as_deref(),
+            machine: machines.of(broker.id),
             fenced: broker.fenced,
         });
         place(brokers, &loads, count, replication_factor)

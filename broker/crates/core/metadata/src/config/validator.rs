@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{OffsetReset, Value, address_limits};
+use crate::machines::Machines;
 
 /// A constraint on a value in addition to its type.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -46,6 +47,8 @@ pub enum Validator {
     OffsetReset,
     /// A list of `address:count`.
     AddressLimits,
+    /// Groups of broker ids, such as `0+3,1+4`.
+    Machines,
 }
 
 impl Validator {
@@ -70,6 +73,7 @@ impl Validator {
             (Self::ThrottledReplicas, Value::List(items)) => throttled_replicas(items),
             (Self::OffsetReset, Value::Text(text)) => OffsetReset::parse(text).is_some(),
             (Self::AddressLimits, Value::Text(text)) => address_limits(text).is_some(),
+            (Self::Machines, Value::Text(text)) => Machines::parse(text).is_some(),
             _ => true,
         }
     }
@@ -95,6 +99,7 @@ impl fmt::Display for Validator {
             Self::NonEmpty => f.write_str("a non-empty string"),
             Self::ThrottledReplicas => f.write_str("* or partition:broker,partition:broker,…"),
             Self::OffsetReset => f.write_str("latest, earliest or by_duration:<ISO 8601>"),
+            Self::Machines => f.write_str("id+id,id+id,… with each broker id at most once"),
             Self::AddressLimits => {
                 f.write_str("address:count,address:count,… with IP addresses, not host names")
             }

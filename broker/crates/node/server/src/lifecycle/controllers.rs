@@ -12,17 +12,20 @@ use barnabas_wire::api::controller_registration::{
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::watch;
 
+use super::min_isr;
 use super::registration::features;
 use crate::node::Node;
 
 /// Backoff between registration attempts.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Registers whenever the image lacks this incarnation, until the process stops.
+/// Registers whenever the image lacks this incarnation, until the process stops. A node that
+/// is not a broker `reports_min_isr` here, once it has caught up.
 pub(super) async fn keep_registered(
     node: Arc<Node>,
     listeners: Vec<Listener>,
     mut applied: watch::Receiver<i64>,
+    mut reports_min_isr: bool,
 ) {
     let id = node.cluster.identity.node_id;
     let incarnation_id = Uuid(machine::random());
@@ -32,6 +35,7 @@ pub(super) async fn keep_registered(
         zk_migration_ready: false,
         listeners,
         features: features()
+            .chain(min_isr::feature(&node))
             .map(|(name, min_supported_version, max_supported_version)| Feature {
                 name: name.to_owned(),
                 min_supported_version,
@@ -60,8 +64,13 @@ pub(super) async fn keep_registered(
                 Err(error) => tracing::warn!(%error, "failed to register this controller"),
             }
             tokio::time::sleep(RETRY).await;
-        } else if applied.changed().await.is_err() {
-            return;
+        } else {
+            if has_metadata && std::mem::take(&mut reports_min_isr) {
+                min_isr::report(&node);
+            }
+            if applied.changed().await.is_err() {
+                return;
+            }
         }
     }
 }

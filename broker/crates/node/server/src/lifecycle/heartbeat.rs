@@ -71,7 +71,9 @@ impl HeartbeatSender {
         limit: Duration,
     ) -> Result<(), LifecycleError> {
         let incarnation = Uuid(machine::random());
-        let epoch = self.register(registration.request(incarnation, 0), limit).await?;
+        let min_isr = super::min_isr::feature(&self.node);
+        let request = |placement| registration.request(incarnation, placement, min_isr);
+        let epoch = self.register(request(0), limit).await?;
         self.epoch.store(epoch, Ordering::Release);
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
@@ -93,7 +95,7 @@ impl HeartbeatSender {
             .placement_level(&self.node.cluster.image.load_full())
             .await;
         if level > 0 {
-            self.register(registration.request(incarnation, level), limit).await?;
+            self.register(request(level), limit).await?;
         }
         Ok(())
     }

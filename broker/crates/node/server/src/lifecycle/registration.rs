@@ -29,8 +29,14 @@ pub struct Registration {
 }
 
 impl Registration {
-    /// Builds the registration request. `placement` is the level of [`PLACEMENT_FEATURE`].
-    pub fn request(&self, incarnation_id: Uuid, placement: i16) -> BrokerRegistrationRequest {
+    /// Builds the registration request. `placement` is the level of [`PLACEMENT_FEATURE`], and
+    /// `min_isr` the feature that announces the file's `min.insync.replicas`.
+    pub fn request(
+        &self,
+        incarnation_id: Uuid,
+        placement: i16,
+        min_isr: Option<(&'static str, i16, i16)>,
+    ) -> BrokerRegistrationRequest {
         let feature = |name: &str, min_supported_version, max_supported_version| Feature {
             name: name.to_owned(),
             min_supported_version,
@@ -44,6 +50,7 @@ impl Registration {
             features: features()
                 .chain([(PLACEMENT_FEATURE, 0, placement)])
                 .chain([(DURABLE_DEFAULT_FEATURE, 0, self.is_durable_by_default.into())])
+                .chain(min_isr)
                 .map(|(name, min, max)| feature(name, min, max))
                 .collect(),
             rack: self.rack.clone(),
@@ -84,7 +91,7 @@ mod tests {
                 is_durable_by_default: is_durable,
                 has_durable_logs: is_durable,
             };
-            let request = registration.request(Uuid([1; 16]), 0);
+            let request = registration.request(Uuid([1; 16]), 0, None);
             let features = request.features.iter();
             let features: Vec<_> = features
                 .map(|it| (&*it.name, it.min_supported_version, it.max_supported_version))

@@ -102,7 +102,7 @@ async fn replaced_broker_resigns_leadership_and_fails() {
     let unreachable = Request::BrokerUnreachable { broker_id: 1, broker_epoch };
     broker.lifecycle.link().submit(unreachable).await.unwrap();
     let other = Registration { log_dirs: vec![DIR_ID], ..registration(&[]) };
-    let other = other.request(Uuid([9; 16]), 0);
+    let other = other.request(Uuid([9; 16]), 0, None);
     let registered = broker.node.cluster.controller.call(other).await.unwrap();
     assert_eq!(registered.error_code, ErrorCode::NONE);
     let error = broker.lifecycle.failed().await;

@@ -11,6 +11,23 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Whether leadership moves back to preferred leaders.",
     )
     .high(),
+    null(
+        "barnabas.colocated.brokers",
+        ConfigType::String,
+        "Groups of brokers that share a machine, such as `0+3,1+4`. New replicas of a partition \
+         prefer different machines. The operator sets it. Not a config of Apache Kafka.",
+    )
+    .check(Validator::Machines)
+    .cluster_wide()
+    .internal(),
+    def(
+        "barnabas.min.insync.replicas.raise.enable",
+        ConfigType::Boolean,
+        "true",
+        "Whether a higher `min.insync.replicas` in this node's file raises the cluster-wide \
+         value. Off under the operator. Not a config of Apache Kafka.",
+    )
+    .internal(),
     def(
         "barnabas.replica.fetch.interval.ms",
         ConfigType::Int,
