@@ -1,11 +1,13 @@
 //! The placement of topics that are restricted to some brokers. No I/O.
 //!
-//! The replicas of new partitions go to the racks, and to the brokers in them, that have fewest of
-//! the topic. The cluster controller moves existing replicas.
+//! The replicas of new partitions go to different racks and machines, and to the brokers that have
+//! fewest of the topic. The cluster controller moves existing replicas.
 
 pub(crate) mod requirements;
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_metadata::machines::Machines;
 
 use crate::kafka::Partition;
 
@@ -139,13 +141,14 @@ pub(crate) fn assign_new_partitions(
     count: usize,
     replication_factor: usize,
     eligible: &EligibleBrokers,
+    machines: &Machines,
 ) -> Option<Vec<Vec<i32>>> {
     let mut load = Load::from_partitions(partitions);
     let mut new = Vec::new();
     for _ in 0..count {
         let mut replicas = Vec::new();
         for position in 0..replication_factor {
-            let id = next_broker(&replicas, position, eligible, &load)?;
+            let id = next_broker(&replicas, position, eligible, machines, &load)?;
             load.add(id, position);
             replicas.push(id);
         }
@@ -154,13 +157,14 @@ pub(crate) fn assign_new_partitions(
     Some(new)
 }
 
-/// Picks the broker for a new replica: first by fewest replicas of the partition in its rack, then
-/// by fewest replicas of the topic, then the next ID, which spreads a leader's followers. The first
-/// replica goes to the broker with the fewest leaders.
+/// Picks the broker for a new replica: first by fewest replicas of the partition in its rack and
+/// on its machine, then by fewest replicas of the topic, then the next ID, which spreads a leader's
+/// followers. The first replica goes to the broker with the fewest leaders.
 fn next_broker(
     replicas: &[i32],
     position: usize,
     eligible: &EligibleBrokers,
+    machines: &Machines,
     load: &Load,
 ) -> Option<i32> {
     let count = |loads: &BTreeMap<i32, usize>, id: i32| loads.get(&id).copied().unwrap_or_default();
@@ -171,6 +175,7 @@ fn next_broker(
         let leads = if position == 0 { count(&load.leaders, *id) } else { 0 };
         (
             eligible.replicas_in_rack(*id, &retained),
+            machines.count(*id, &retained),
             leads,
             count(&load.replicas, *id),
             *id < last,

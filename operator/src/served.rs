@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{AnonymousAccess, HttpApi, Listener, Role};
 use barnabas_crds::config::defaults::with_defaults;
+use barnabas_metadata::machines::Machines;
 
 /// Broker IDs by node pool.
 pub(crate) type Pools = BTreeMap<String, BTreeSet<i32>>;
@@ -20,6 +21,8 @@ pub(crate) struct Served {
     pub pools: Pools,
     /// The brokers that are cordoned for a drain.
     pub drained: BTreeSet<i32>,
+    /// The brokers that share a Kubernetes node.
+    pub machines: Machines,
     /// Whether all nodes have `anonymousAccess: Limited`.
     pub limits_anonymous: bool,
     pub defaults: TopicDefaults,
@@ -59,6 +62,7 @@ impl Served {
             http_apis: spec.http_apis(),
             pools,
             drained: cluster.drained(),
+            machines: Machines::default(),
             limits_anonymous: spec.effective_anonymous_access() == Some(AnonymousAccess::Limited),
             defaults: TopicDefaults::for_spec(&spec.broker_configs(), brokers),
             admitted: AdmittedSettings {

@@ -11,6 +11,7 @@ use barnabas_crds::cluster::{Extensions, HttpApi, Layout, Listener, NetworkPolic
 use barnabas_crds::config::defaults::with_defaults;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use barnabas_metadata::config::{Scope, find};
+use barnabas_metadata::machines::Machines;
 use kube::api::ObjectMeta;
 use kube::core::NamespaceResourceScope;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -192,6 +193,10 @@ impl ClusterView {
             drained.extend(self.resource.drained());
         }
         drained
+    }
+
+    pub(crate) fn machines(&self) -> Machines {
+        self.served.machines.clone()
     }
 
     /// The brokers' defaults. After a scale-down, their replication factor is too high until they

@@ -33,17 +33,17 @@ pub(crate) struct Rebalance {
 
 pub(crate) async fn run(cluster: &Cluster, command: &Rebalance) -> Result<Report> {
     ensure_idle(cluster).await?;
-    let mut snapshot = Snapshot::take(cluster).await?;
+    let mut snapshot = Snapshot::for_planning(cluster).await?;
     if let Some(error) = snapshot.size_errors.pop() {
         return Err(error);
     }
     let mut before = command.model(&snapshot)?;
     let tenants = TenantBrokers::fetch(cluster).await?;
     tenants.confine(&mut before);
-    let scope = if command.drain.is_empty() { Scope::Balance } else { Scope::Required };
+    let scope = if command.drain.is_empty() { Scope::Requested } else { Scope::Required };
     let plan = plan(&before, scope).map_err(|error| infeasible(&error, &tenants))?;
     let lagging = before.partitions.iter().filter(|it| it.isr.len() < it.replicas.len()).count();
-    if lagging > 0 && scope == Scope::Balance {
+    if lagging > 0 && scope == Scope::Requested {
         print_note(&format!("under-replicated partitions, which stay in place: {lagging}"));
     }
     print_note(&match plan.moves.len() {

@@ -19,6 +19,7 @@ pub(crate) mod healing;
 pub(crate) mod hibernation;
 pub(crate) mod http_apis;
 pub(crate) mod image_history;
+pub(crate) mod machines;
 pub(crate) mod maintenance;
 pub(crate) mod metadata_version;
 mod min_isr;
@@ -129,6 +130,7 @@ fn proposals(
     let unsettled = restarts::unsettled_pools(target, observed, &changes);
     let mut all = vec![Proposal::housekeeping(changes.into_iter().map(PlanStep::Kubernetes))];
 
+    all.push(Proposal::housekeeping(machines::step(target, observed, live)));
     all.push(min_isr::propose(target, live));
     all.push(dynamic_config::propose(target, state, unsettled.is_empty()));
     all.push(metadata_version::propose(target, nodes, live, unsettled.is_empty()));

@@ -9,6 +9,7 @@ use barnabas_crds::cluster::{
     AnonymousAccess, HttpApi, HttpApiKind, Layout, Listener, ListenerAuthenticationType,
     ListenerType,
 };
+use barnabas_metadata::machines::Machines;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 
@@ -37,6 +38,7 @@ pub(super) fn served(requested: &Spec, history: &History, observed: &Observed) -
         listeners,
         pools: pools(requested, observed),
         drained: drained(requested, observed),
+        machines: observed.machines(requested, &Machines::default()),
         defaults: files.defaults().unwrap_or_else(new_defaults),
         admitted: AdmittedSettings {
             listeners: admitted.listeners.clone(),

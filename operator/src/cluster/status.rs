@@ -7,6 +7,7 @@ mod crash;
 pub(crate) mod damage;
 pub(crate) mod drains;
 pub(crate) mod exposure;
+mod machines;
 pub(crate) mod moves;
 mod peers;
 mod plan;

@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use barnabas_metadata::machines::Machines;
+
 use super::{Brokers, EligibleBrokers, assign_new_partitions, misplaced};
 use crate::kafka::Partition;
 
@@ -59,10 +61,22 @@ fn broker_with_unknown_rack_keeps_replicas_but_gets_none() {
 #[test]
 fn new_partitions_balance_with_existing_ones() {
     let before = partitions(&[&[3, 4], &[4, 5]]);
-    let new =
-        assign_new_partitions(&before, 4, 2, &eligible_brokers_3_to_5(&six_brokers())).unwrap();
+    let (eligible, machines) = (eligible_brokers_3_to_5(&six_brokers()), Machines::default());
+    let new = assign_new_partitions(&before, 4, 2, &eligible, &machines).unwrap();
     let leaders: Vec<i32> = new.iter().map(|replicas| replicas[0]).collect();
     assert_eq!(leaders.iter().filter(|id| **id == 5).count(), 2, "{new:?}");
     assert!(new.iter().all(|replicas| replicas[0] != replicas[1]), "{new:?}");
-    assert_eq!(assign_new_partitions(&[], 1, 4, &eligible_brokers_3_to_5(&six_brokers())), None);
+    assert_eq!(assign_new_partitions(&[], 1, 4, &eligible, &machines), None);
+}
+
+#[test]
+fn new_partitions_prefer_different_machines() {
+    let brokers: Brokers = (0..4).map(|id| (id, Some("zone".to_owned()))).collect();
+    let eligible = EligibleBrokers::new(&brokers, None, &BTreeSet::new());
+    for (machines, expected) in [("0+3", [6, 12, 12, 6]), ("0+1+2+3", [9; 4])] {
+        let machines = Machines::parse(machines).unwrap();
+        let new = assign_new_partitions(&[], 12, 3, &eligible, &machines).unwrap();
+        let counts = [0, 1, 2, 3].map(|id| new.iter().filter(|it| it.contains(&id)).count());
+        assert_eq!(counts, expected, "{new:?}");
+    }
 }

@@ -238,6 +238,10 @@ reasons! {
             "Losing the named rack would stop the controller quorum or `acks=all` writes.",
             "[Spread the nodes or the \
              replicas](../operations/availability.md#if-one-zone-is-critical).";
+        ReplicasShareNode:
+            "Some partitions have several replicas on one Kubernetes node, and lose them together.",
+            "[Rebalance, or add Kubernetes \
+             nodes](../operations/availability.md#if-brokers-share-a-kubernetes-node).";
         ConsoleUnreachable:
             "The console's port 8083 is closed, because the `networkPolicy` lists of its two \
              listeners share no entry.",

@@ -32,6 +32,13 @@ reasons! {
             "Fix the error in the message.";
     }
 
+    "KafkaTopic: Warning" {
+        FewerReplicasThanDefault:
+            "The spec omits `replicas`, and the topic has fewer than a new topic would get, \
+             usually because it was created in a smaller cluster.",
+            "Set `replicas` to the default, or to the current number to keep it.";
+    }
+
     "KafkaTopic: other reasons" {
         InSync:
             "The topic matches the spec.";

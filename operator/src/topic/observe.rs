@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_metadata::link::LinkedTopic;
+use barnabas_metadata::machines::Machines;
 
 use super::step::TopicStep;
 use super::validate::Topic;
@@ -42,6 +43,7 @@ pub(super) struct Layout {
     pub retiring: BTreeSet<String>,
     /// Ids of the brokers that are drained.
     pub drained: BTreeSet<i32>,
+    pub machines: Machines,
     pub defaults: TopicDefaults,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_metadata::machines::Machines;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::linked;
@@ -120,7 +121,13 @@ fn create(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
         partitions: partitions.unwrap_or(-1),
         replicas: topic.replicas.unwrap_or(-1),
         configs: topic.configs.clone(),
-        assignment: new_partition_replicas(topic, &[], partitions, &eligible),
+        assignment: new_partition_replicas(
+            topic,
+            &[],
+            partitions,
+            &eligible,
+            &observed.layout.machines,
+        ),
     })
 }
 
@@ -161,6 +168,7 @@ fn new_partition_replicas(
     settled: &[Partition],
     total: Option<i32>,
     eligible: &EligibleBrokers,
+    machines: &Machines,
 ) -> Vec<Vec<i32>> {
     let specified = topic.replicas.map(|it| usize::from(it.unsigned_abs()));
     let replicas = specified.or_else(|| settled.first().map(|it| it.replicas.len()));
@@ -168,7 +176,8 @@ fn new_partition_replicas(
         return Vec::new();
     };
     let more = usize::try_from(total).unwrap_or_default().saturating_sub(settled.len());
-    placement::assign_new_partitions(settled, more, replicas, eligible).unwrap_or_default()
+    placement::assign_new_partitions(settled, more, replicas, eligible, machines)
+        .unwrap_or_default()
 }
 
 /// Waits or stalls if the replication factor exceeds the number of eligible brokers.
@@ -258,7 +267,8 @@ fn change(
     let next = current.saturating_add(PARTITIONS_MAX.into());
     let partitions =
         topic.partitions.map(|desired| desired.min(next)).filter(|total| *total > current);
-    let placed = new_partition_replicas(topic, &settled, partitions, &eligible);
+    let placed =
+        new_partition_replicas(topic, &settled, partitions, &eligible, &observed.layout.machines);
     // Without `replicas`, no later move would bring stray partitions into the tenant's pools.
     let must_place = topic.placement.is_some() && topic.replicas.is_none() && partitions.is_some();
     if must_place && placed.is_empty() {

@@ -282,6 +282,7 @@ impl TopicReconciler {
             pools: cluster.pools(),
             retiring: cluster.retiring_pools(),
             drained: cluster.drained(),
+            machines: cluster.machines(),
             defaults: cluster.topic_defaults(),
         }
     }

@@ -9,10 +9,11 @@ use super::linked;
 use super::observe::ObservedTopics;
 use super::plan::only_moves;
 use super::step::TopicStep;
-use super::validate::Topic;
+use super::validate::{Intent, Topic};
 use crate::condition::Health;
 use crate::kafka::{Assignment, Partition, TopicState};
 use crate::reason::Reason;
+use crate::tenant::{Warning, warn};
 
 /// The status of a topic that was not observed, with the cause in `health`.
 #[must_use]
@@ -90,7 +91,29 @@ pub(super) fn status(
         under_replicated: state.map(|state| state.count_of(Partition::under_replicated)),
         ..KafkaTopicStatus::default()
     };
-    with_conditions(status, topic, &health, now)
+    let mut status = with_conditions(status, topic, &health, now);
+    let warning = state.and_then(|state| too_few_replicas(topic, state, observed));
+    let before = topic.resource.status.as_ref().map_or_default(|it| &it.conditions[..]);
+    warn(&mut status.conditions, warning.as_slice(), before, now);
+    status
+}
+
+/// Warns if a topic without `replicas` has fewer than it would be created with now.
+fn too_few_replicas(
+    topic: &Topic,
+    state: &TopicState,
+    observed: &ObservedTopics,
+) -> Option<Warning> {
+    let default = topic.default_replicas.unwrap_or(observed.layout.defaults.replicas);
+    let current = state.replicas();
+    let is_short = topic.replicas.is_none() && (1..default.into()).contains(&current);
+    (is_short && topic.intent == Intent::Exist).then(|| Warning {
+        reason: Reason::FewerReplicasThanDefault,
+        message: format!(
+            "the topic's replication factor is {current}, but the cluster's default is {default}: \
+             set spec.replicas to {default} to add replicas, or to {current} to keep it"
+        ),
+    })
 }
 
 fn copied_configs(

@@ -12,7 +12,7 @@ use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::text::print_note;
 
-/// Adds or removes replicas, spreading each partition over as many racks as possible.
+/// Adds or removes replicas, spreading each partition over as many racks and machines as possible.
 pub(crate) async fn set_replication_factor(
     cluster: &Cluster,
     topic: &str,
@@ -20,7 +20,7 @@ pub(crate) async fn set_replication_factor(
     options: MoveOptions,
 ) -> Result<Report> {
     ensure_idle(cluster).await?;
-    let snapshot = Snapshot::take(cluster).await?;
+    let snapshot = Snapshot::for_planning(cluster).await?;
     snapshot.metadata.topic(topic)?;
     let mut model = snapshot.model.clone();
     for it in model.partitions.iter_mut().filter(|it| it.topic == topic) {

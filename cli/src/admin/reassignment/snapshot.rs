@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_balancer::{Broker, Model, Partition};
 use barnabas_client::cluster::metadata_request;
+use barnabas_metadata::machines::{COLOCATED_BROKERS, Machines};
 use barnabas_wire::api::DescribeLogDirsRequest;
 use barnabas_wire::api::describe_log_dirs::DescribeLogDirsResult;
 use futures::future::join_all;
 
-use crate::cluster::{Cluster, Metadata};
+use crate::cluster::{Cluster, Metadata, Resource, ResourceKind};
 use crate::error::{Error, Rejection, Result};
+use crate::text::print_note;
 
 #[derive(Default)]
 pub(crate) struct Snapshot {
@@ -59,6 +61,21 @@ impl Snapshot {
                 });
             }
         }
+        Ok(snapshot)
+    }
+
+    /// Like [`Self::take`], but also with the brokers' machines, which only the planner needs.
+    pub(crate) async fn for_planning(cluster: &Cluster) -> Result<Self> {
+        let mut snapshot = Self::take(cluster).await?;
+        let Some(first) = snapshot.model.brokers.first() else { return Ok(snapshot) };
+        let broker = Resource { kind: ResourceKind::Broker, name: first.id.to_string() };
+        let configs = cluster.configs(&broker).await.unwrap_or_else(|error| {
+            print_note(&format!("cannot tell which brokers share a machine: {error}"));
+            Vec::new()
+        });
+        let text = configs.into_iter().find(|it| it.name == COLOCATED_BROKERS);
+        let machines = text.and_then(|it| Machines::parse(&it.value?)).unwrap_or_default();
+        snapshot.model.brokers.iter_mut().for_each(|it| it.machine = Some(machines.of(it.id)));
         Ok(snapshot)
     }
 

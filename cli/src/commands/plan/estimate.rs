@@ -26,9 +26,13 @@ impl Change<'_> {
         let guessed = guess_racks(&mut model.brokers);
         self.edit_partitions(&mut model, &guessed);
         let mut moves = plan(&model, Scope::Required)?.moves;
-        if self.new.spec.balancing.as_ref().and_then(|it| it.mode) == Some(BalancingMode::Auto) {
+        let is_auto = |cluster: &KafkaCluster| {
+            cluster.spec.balancing.as_ref().and_then(|it| it.mode) == Some(BalancingMode::Auto)
+        };
+        if is_auto(self.new) {
             model.apply(&moves);
-            moves.extend(plan(&model, Scope::Balance)?.moves);
+            let scope = if is_auto(self.old) { Scope::Balance } else { Scope::Requested };
+            moves.extend(plan(&model, scope)?.moves);
         }
         let mut by_cause: BTreeMap<(u8, String), Plan> = BTreeMap::new();
         for it in moves {

@@ -310,9 +310,13 @@ fn warns_of_zone_with_two_voters() {
         model.step(None);
         assert_eq!(model.condition("Warning"), warning, "an outage keeps the warning");
     }
-    for model in [start(&combined(3), 0), start(&dedicated(3, 1), 1)] {
-        assert_eq!((racks(&model), model.condition("Warning")), (Value::Null, Value::Null));
-    }
+    let model = start(&combined(3), 0);
+    assert_eq!((racks(&model), model.condition("Warning")), (Value::Null, Value::Null));
+    // No layout saves a single voter, but each zone is also one Kubernetes node.
+    let model = start(&dedicated(3, 1), 1);
+    assert_eq!(racks(&model), Value::Null);
+    assert_eq!(model.condition("Warning")["reason"], "ReplicasShareNode");
+    assert_eq!(model.world().kafka.configs[""]["barnabas.colocated.brokers"], "0+1");
 }
 
 #[test]

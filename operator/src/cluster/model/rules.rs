@@ -14,6 +14,7 @@ use crate::cluster::resources::{ADVERTISED, labels};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::scaling::quorum_size;
 use crate::fake::http::{Reply, Request, failure};
+use barnabas_metadata::machines::COLOCATED_BROKERS;
 
 /// Whether a request changes the world.
 pub(super) fn is_write(request: &Request) -> bool {
@@ -111,12 +112,13 @@ pub(super) fn assert_undisturbed(world: &World, before: &World) {
     assert_eq!(world.restarted, before.restarted, "rule 2: a node was restarted");
     // A cluster that lost all of its brokers starts with a new client hold.
     // New brokers are never held, and their count sets the default of `min.insync.replicas`.
+    // Lost and added pods also change which brokers share a Kubernetes node.
     let [now, then] = [world, before].map(|it| {
         it.kafka
             .configs
             .values()
             .flatten()
-            .filter(|it| it.0 != "min.insync.replicas" && it.0 != HOLD_TOKEN)
+            .filter(|it| !["min.insync.replicas", HOLD_TOKEN, COLOCATED_BROKERS].contains(&&**it.0))
             .collect::<Vec<_>>()
     });
     assert_eq!(now, then, "rule 2: a config or cordon changed");

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use barnabas_crds::config::dynamic;
 use barnabas_metadata::config::LOG_DURABLE_ACKS;
+use barnabas_metadata::machines::COLOCATED_BROKERS;
 use futures::future::join_all;
 use tokio::time::timeout;
 
 use crate::cluster::plan::admission::Admitted;
-use crate::cluster::plan::quotas;
+use crate::cluster::plan::{machines, quotas};
 use crate::cluster::spec::Spec;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
@@ -41,8 +42,14 @@ pub(crate) async fn query_brokers(admin: &Admin, spec: &Admitted, state: &mut Cl
     super::repair::query(admin, state).await;
     if let Some(live) = &mut state.live {
         query_inherited_quotas(admin, spec, live).await;
-        query_durability_default(admin, spec, live).await;
+        if let Some(value) = spec.config.get(LOG_DURABLE_ACKS) {
+            live.accepts_durability_default =
+                accepts(admin, spec, live, LOG_DURABLE_ACKS, value).await;
+        }
         let observed = &state.observed;
+        if let Some(Some(value)) = machines::change(spec, observed, live).get(COLOCATED_BROKERS) {
+            live.accepts_machines = accepts(admin, spec, live, COLOCATED_BROKERS, value).await;
+        }
         if state.has_crl {
             live.ignoring_crls = ignoring_crls(admin, observed.broker_addresses(spec)).await;
         }
@@ -73,19 +80,18 @@ async fn query_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut KafkaStat
     }
 }
 
-/// Asks the controller, which alone knows the release of every node. The next reconciliation
-/// retries a failure.
-async fn query_durability_default(admin: &Admin, spec: &Spec, live: &mut KafkaState) {
-    let Some(value) = spec.config.get(LOG_DURABLE_ACKS) else { return };
+/// Whether a cluster-wide config can be set. Asks the controller, which alone knows the release of
+/// every node. The next reconciliation retries a failure.
+async fn accepts(admin: &Admin, spec: &Spec, live: &KafkaState, name: &str, value: &str) -> bool {
     // Apache Kafka's controller accepts any name.
     if spec.adoption.is_some() || live.quorum.leader.is_none() {
-        return;
+        return false;
     }
-    match timeout(QUERY_TIMEOUT, admin.validate_default(LOG_DURABLE_ACKS, value)).await {
-        Ok(Ok(Ok(()))) => live.accepts_durability_default = true,
-        Ok(Ok(Err(error))) => tracing::info!(%error, "{LOG_DURABLE_ACKS} waits for an upgrade"),
-        Ok(Err(_)) | Err(_) => {}
+    let response = timeout(QUERY_TIMEOUT, admin.validate_default(name, value)).await;
+    if let Ok(Ok(Err(error))) = &response {
+        tracing::info!(%error, "{name} waits for an upgrade");
     }
+    matches!(response, Ok(Ok(Ok(()))))
 }
 
 /// Queries the cluster. Returns `None` on failure or timeout. `restarts` is whether restarts are
@@ -188,6 +194,7 @@ async fn query(
         quorum,
         unregistered_controllers: BTreeSet::new(),
         accepts_durability_default: false,
+        accepts_machines: false,
         ignoring_crls: BTreeSet::new(),
     })
 }

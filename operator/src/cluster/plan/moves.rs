@@ -14,7 +14,7 @@ pub(crate) mod view;
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_balancer::{Limits, Move, Reason, batch};
-use barnabas_crds::cluster::{ActionType, PlannedAction};
+use barnabas_crds::cluster::{ActionType, BalancingMode, PlannedAction};
 use jiff::SignedDuration;
 
 use self::view::{MoveView, total_bytes};
@@ -34,6 +34,9 @@ const BASELINE_SAMPLES: usize = 9;
 /// Updates the throttle controller and the executor's other in-memory state.
 pub(crate) fn track(target: &Target, state: &mut ClusterState) {
     state.moves.own_cordons = cordons::own(target, state);
+    let planned = state.moves.targets.as_ref().and_then(|it| it.balance.as_ref());
+    state.moves.is_switch_to_auto = target.balancing != BalancingMode::Auto
+        || state.moves.is_switch_to_auto && planned.is_none_or(|moves| !moves.is_empty());
     let Some(view) = MoveView::new(target, state) else { return };
     let run = throttle::next_run(&view);
     let is_idle = view.moves.ongoing.is_empty() && view.moves.journal.moves.is_empty();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
+use barnabas_metadata::machines::{COLOCATED_BROKERS, Machines};
 
 use crate::kafka::{
     Broker, DefaultQuotas, FeatureLevels, InheritedQuotas, OwnLevels, Partition, Quorum,
@@ -40,11 +41,19 @@ pub(crate) struct KafkaState {
     pub unregistered_controllers: BTreeSet<i32>,
     /// Whether all nodes know `barnabas.log.durable.acks`. Queried only if the spec sets it.
     pub accepts_durability_default: bool,
+    /// Whether the cluster knows [`COLOCATED_BROKERS`]. Queried only if its value has to change.
+    pub accepts_machines: bool,
     /// The brokers whose release ignores CRLs. Queried only if a listener has one.
     pub ignoring_crls: BTreeSet<i32>,
 }
 
 impl KafkaState {
+    /// The machines by which the controller places new partitions.
+    #[must_use]
+    pub(crate) fn stored_machines(&self) -> Machines {
+        self.defaults.get(COLOCATED_BROKERS).and_then(|it| Machines::parse(it)).unwrap_or_default()
+    }
+
     /// Partitions with replicas missing from their ISR.
     pub(crate) fn under_replicated(&self) -> impl Iterator<Item = &Partition> {
         self.partitions.iter().filter(|partition| partition.under_replicated())

@@ -36,6 +36,9 @@ pub(crate) struct MoveState {
     pub fenced_since: BTreeMap<i32, Timestamp>,
     /// The operator's cordons that usage samples may show, each with the time it was lifted.
     pub own_cordons: BTreeMap<i32, Option<Timestamp>>,
+    /// Whether `Auto` would be, or is, a new balancing mode whose first rebalance is unfinished.
+    /// Only then do shared Kubernetes nodes start moves, so that upgrades and drains start none.
+    pub is_switch_to_auto: bool,
     /// The last failed step.
     pub failure: Option<(Timestamp, String)>,
 }

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use barnabas_crds::cluster::NodePool;
+use barnabas_metadata::machines::Machines;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
@@ -150,6 +151,24 @@ impl Observed {
             Some((id, SocketAddr::new(ip, REPLICATION_PORT.try_into().ok()?)))
         };
         self.pods.iter().filter_map(address).collect()
+    }
+
+    /// Returns the brokers that share a Kubernetes node. One whose pod is not scheduled is expected
+    /// back where its group in `stored` runs.
+    #[must_use]
+    pub(crate) fn machines(&self, spec: &Spec, stored: &Machines) -> Machines {
+        let host = |(name, pod): (&String, &Pod)| {
+            let id = spec.pools.iter().filter(|it| it.broker).find_map(|it| it.node_id(name))?;
+            Some((id, pod.spec.as_ref()?.node_name.clone()?))
+        };
+        let hosts: BTreeMap<i32, String> = self.pods.iter().filter_map(host).collect();
+        let expected =
+            spec.nodes().filter(|(id, _)| !hosts.contains_key(id)).filter_map(|(id, _)| {
+                let (_, host) =
+                    hosts.iter().find(|(other, _)| stored.of(**other) == stored.of(id))?;
+                Some((id, host))
+            });
+        Machines::from_names(hosts.iter().map(|(id, host)| (*id, host)).chain(expected))
     }
 
     /// Whether reapplying the object has no effect because admission mutates it.

@@ -12,7 +12,7 @@ use barnabas_tiering::restore_status::RestorePhase as NodePhase;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::racks;
+use super::{machines, racks};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::bucket::NodeReport;
 use crate::cluster::state::holds::Held;
@@ -35,9 +35,10 @@ pub(crate) fn report(
     let (nodes, now) = (&state.bucket.nodes, state.observed.at);
     let before = cluster.status.clone().unwrap_or_default();
     status.critical_racks = racks::critical(target, state).unwrap_or(before.critical_racks);
-    let rack_warning = racks::warning(&status);
+    let of_layout = racks::warning(&status).into_iter().chain(machines::warning(target, state));
+    let of_layout: Vec<_> = of_layout.collect();
     let Some(settings) = &target.bucket else {
-        warn(&mut status.conditions, rack_warning.as_slice(), &before.conditions, now);
+        warn(&mut status.conditions, &of_layout, &before.conditions, now);
         return (status, health);
     };
     let url = Some(settings.storage.url.clone());
@@ -51,9 +52,10 @@ pub(crate) fn report(
     let mut warnings = warnings::all(settings, &status, nodes, now);
     let is_unknown = warnings.is_empty() && nodes.iter().all(|node| node.tiering.is_none());
     let last = before.conditions.iter().find(|it| it.type_ == WARNING);
-    match last.filter(|it| is_unknown && it.reason != Reason::RackLossNotTolerated) {
+    let layout_reasons = [Reason::RackLossNotTolerated, Reason::ReplicasShareNode];
+    match last.filter(|last| is_unknown && layout_reasons.iter().all(|it| last.reason != *it)) {
         Some(last) => status.conditions.push(last.clone()),
-        None => warnings.extend(rack_warning),
+        None => warnings.extend(of_layout),
     }
     warn(&mut status.conditions, &warnings, &before.conditions, now);
     (status, health)

@@ -10,12 +10,13 @@ use barnabas_crds::config::defaults::with_defaults;
 pub(crate) use barnabas_crds::config::defaults::{MIN_ISR, OFFSETS_REPLICAS};
 use barnabas_crds::config::dynamic::is_dynamic;
 use barnabas_metadata::config::LOG_DURABLE_ACKS;
+use barnabas_metadata::machines::COLOCATED_BROKERS;
 
 use super::Target;
 use crate::cluster::spec::Pool;
 
 /// Dynamic configs that the operator manages.
-pub(crate) const MANAGED: &[&str] = &[MIN_ISR, THROTTLES[0], THROTTLES[1]];
+pub(crate) const MANAGED: &[&str] = &[MIN_ISR, COLOCATED_BROKERS, THROTTLES[0], THROTTLES[1]];
 /// The configs set by `spec.replicationThrottle`.
 pub(crate) const THROTTLES: [&str; 2] =
     ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];

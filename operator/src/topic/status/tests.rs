@@ -29,6 +29,26 @@ fn topic_in_sync_is_ready() {
 }
 
 #[test]
+fn warns_if_omitted_replicas_are_below_default() {
+    let warned = |replicas: Option<i16>, of_tenant, default| {
+        let spec = json!({"clusterRef": {"name": "events"}, "replicas": replicas});
+        let topic = Topic { default_replicas: of_tenant, ..validate(&resource(&spec)) };
+        let mut observed = observed(3, &[]);
+        observed.layout.defaults.replicas = default;
+        assert_eq!(plan(&topic, &observed), TopicStep::Nothing, "nothing moves");
+        let status = status(&topic, &observed, &TopicStep::Nothing, Timestamp::UNIX_EPOCH);
+        assert_eq!(status.conditions[0].status, "True");
+        status.conditions.into_iter().find(|it| it.type_ == "Warning")
+    };
+    let warning = warned(None, None, 3).unwrap();
+    assert_eq!(warning.reason, Reason::FewerReplicasThanDefault);
+    assert!(warning.message.contains("set spec.replicas to 3"), "{}", warning.message);
+    assert_eq!(warned(None, None, 1), None);
+    assert_eq!(warned(Some(1), None, 3), None);
+    assert_eq!(warned(None, Some(1), 3), None);
+}
+
+#[test]
 fn keeps_topic_id_after_takeover() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let observed = observed(3, &[("retention.ms", "-1")]);

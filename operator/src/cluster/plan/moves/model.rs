@@ -77,9 +77,11 @@ fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
     let destinations = &view.destinations().collect::<BTreeSet<_>>() - &cordons::manual(view);
     let mut ids = &target.leaving | &target.drained;
     ids.extend(view.live.brokers.keys());
+    let machines = view.machines();
     let broker = |id: i32| Broker {
         id,
         rack: view.live.brokers.get(&id).and_then(|it| it.rack.clone()),
+        machine: Some(machines.of(id)),
         capacity_bytes: view.usage.brokers.get(&id).and_then(|usage| {
             usage.volume.as_ref().map(|volume| volume.usable.saturating_add(usage.log_bytes))
         }),

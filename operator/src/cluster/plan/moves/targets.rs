@@ -73,7 +73,7 @@ fn basis(view: &MoveView<'_>) -> Basis {
     target.nodes().for_each(|(id, pool)| (id, &pool.name).hash(&mut goals));
     (&target.leaving, &target.drained, &target.demoted, cordons::manual(view)).hash(&mut goals);
     (target.balancing as u8, view.usage.at.is_some()).hash(&mut goals);
-    target.config.hash(&mut goals);
+    (&target.config, view.machines()).hash(&mut goals);
     let sizes = view.usage.brokers.values().map(|it| it.log_bytes);
     Basis {
         at: view.now,
@@ -94,7 +94,13 @@ impl PlanJob {
             && journal.displaced.is_empty()
             && view.moves.ongoing.is_empty()
             && view.usage.covers(view.destinations());
-        let scope = if journal.is_rebalancing { Scope::Continue } else { Scope::Balance };
+        let scope = if journal.is_rebalancing {
+            Scope::Continue
+        } else if target.balancing != BalancingMode::Auto || view.moves.is_switch_to_auto {
+            Scope::Requested
+        } else {
+            Scope::Balance
+        };
         // Otherwise the first broker of a new pool would receive all replicas.
         let scale_in_wait = if absent.is_empty() {
             // The planner treats an unknown capacity as unlimited. Waiting cannot fix truncation.

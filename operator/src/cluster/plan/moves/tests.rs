@@ -10,6 +10,7 @@ use super::simulation::{World, observe};
 use super::view::MoveView;
 use super::{MoveRequest, upkeep};
 use crate::cluster::fixtures::cluster;
+use crate::cluster::plan::machines::tests::scheduled;
 use crate::cluster::spec::rollout::PROBE_TOPIC;
 use crate::cluster::status::moves::{blocked, drain_progress, drained_note, explain, fill};
 use crate::cluster::target::defaults::OFFSETS_REPLICAS;
@@ -79,6 +80,29 @@ fn restart_before_every_nth_request(step: usize) {
     for request in (0..run(None)).step_by(step) {
         run(Some(request));
     }
+}
+
+#[test]
+fn shared_kubernetes_node_moves_replicas_only_after_switch_to_auto() {
+    let mut world = World::new(4).with("a", 6, &[0, 3]).with("b", 6, &[1, 2]);
+    world.live().brokers.values_mut().for_each(|it| it.rack = None);
+    world.state.observed.pods = scheduled(&world.target, "abca").pods;
+    let shared = |world: &mut World| {
+        let partitions = world.live().partitions.iter();
+        partitions.filter(|it| it.replicas.contains(&0) && it.replicas.contains(&3)).count()
+    };
+    for (mode, expected) in
+        [(BalancingMode::Auto, 6), (BalancingMode::Propose, 6), (BalancingMode::Auto, 0)]
+    {
+        world.target.balancing = mode;
+        world.settle();
+        assert_eq!(shared(&mut world), expected, "{mode:?}");
+    }
+    assert_eq!(world.counts(), [6; 4]);
+    let copies = world.copies;
+    world.state.observed.pods = scheduled(&world.target, "aabb").pods;
+    world.settle();
+    assert_eq!(world.copies, copies, "rescheduled pods start no rebalance");
 }
 
 #[test]

@@ -5,11 +5,13 @@ use std::collections::{BTreeSet, HashMap};
 
 use barnabas_balancer::{Move, Reason};
 use barnabas_crds::cluster::BalancingMode;
+use barnabas_metadata::machines::Machines;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::moves::{MoveRecord, MoveState, Targets};
+use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::kafka::Partition;
 use crate::placement::requirements::Requirement;
@@ -25,6 +27,7 @@ pub(crate) struct MoveView<'a> {
     pub usage: &'a Usage,
     pub moves: &'a MoveState,
     pub now: Timestamp,
+    observed: &'a Observed,
     partitions: OnceCell<HashMap<(&'a str, i32), &'a Partition>>,
 }
 
@@ -37,6 +40,7 @@ impl<'a> MoveView<'a> {
             usage: &state.usage,
             moves: &state.moves,
             now: state.observed.at,
+            observed: &state.observed,
             partitions: OnceCell::new(),
         })
     }
@@ -44,6 +48,10 @@ impl<'a> MoveView<'a> {
     pub(super) fn partition(&self, topic: &str, index: i32) -> Option<&'a Partition> {
         let all = self.live.partitions.iter().map(|it| ((&*it.topic, it.index), it));
         self.partitions.get_or_init(|| all.collect()).get(&(topic, index)).copied()
+    }
+
+    pub(super) fn machines(&self) -> Machines {
+        self.observed.machines(self.target, &self.live.stored_machines())
     }
 
     pub(super) fn requirement(&self, topic: &str) -> Option<&'a Requirement> {

@@ -38,6 +38,7 @@ pub(crate) fn healthy() -> KafkaState {
         },
         unregistered_controllers: [].into(),
         accepts_durability_default: false,
+        accepts_machines: false,
         ignoring_crls: [].into(),
         has_static_quorum: false,
     }

@@ -172,6 +172,7 @@ impl Model {
             },
             unregistered_controllers: [].into(),
             accepts_durability_default: false,
+            accepts_machines: false,
             ignoring_crls: [].into(),
         })
     }
