@@ -9,6 +9,7 @@ mod container;
 mod disks;
 mod http_apis;
 mod metadata;
+mod min_isr;
 mod preflight;
 mod schema_registry;
 #[path = "../support/mod.rs"]
