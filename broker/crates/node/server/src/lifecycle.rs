@@ -134,12 +134,9 @@ pub async fn start(
     publish::start(Arc::clone(&node), Arc::clone(&events), published, applied, replace);
     let is_controller = !controller_listeners.is_empty();
     if is_controller {
-        let registered = controllers::keep_registered(
-            Arc::clone(&node),
-            controller_listeners,
-            watcher.clone(),
-            registration.is_none(),
-        );
+        let (listeners, dedicated) = (controller_listeners, registration.is_none());
+        let registered =
+            controllers::keep_registered(Arc::clone(&node), listeners, watcher.clone(), dedicated);
         machine::spawn(registered);
         let listener = options.inter_broker_listener;
         let options =
