@@ -7,6 +7,7 @@ use std::task::Poll;
 
 use barnabas_cloud_stores::CloudStores;
 use barnabas_http_api::ApiKind;
+use barnabas_metadata::min_isr::RAISE_MIN_ISR;
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::{WORKERS_VARIABLE, cores};
 use barnabas_server::config::BrokerConfig;
@@ -38,6 +39,11 @@ pub(crate) fn command(
         && arguments.hold_token != arguments.released_token
     {
         arguments.source.overrides.push(format!("barnabas.hold.token={token}"));
+    }
+    // The operator raises the value itself, after a canary. Its pods have no flag that shows this,
+    // and adding one would restart them.
+    if ["POD_NAME", "NODE_ID", "CONTROLLERS"].iter().all(|name| std::env::var_os(name).is_some()) {
+        arguments.source.overrides.push(format!("{RAISE_MIN_ISR}=false"));
     }
     let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };

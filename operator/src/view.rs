@@ -149,7 +149,7 @@ impl ClusterView {
     }
 
     /// The parts of names by which backups recognize the offset topics of source connectors. `None`
-    /// without backups. Follows the request, because it only leads to a warning.
+    /// without backups. Follows the request, so that names are passed before a roll.
     pub(crate) fn position_topics(&self) -> Option<Vec<String>> {
         let spec = &self.resource.spec;
         if spec.tiered_storage.as_ref()?.backup.as_ref().is_some_and(|it| it.enabled == Some(false))

@@ -31,3 +31,12 @@ fn higher_value_is_stored_and_lower_one_logs_command() {
     assert!(log.contains("the cluster-wide 2 applies"), "{log}");
     assert!(log.contains("config alter broker default --set min.insync.replicas=1"), "{log}");
 }
+
+#[test]
+fn pod_of_operator_does_not_raise_stored_value() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    run(dir.path(), 2, &[]);
+    run(dir.path(), 3, &["POD_NAME", "NODE_ID", "CONTROLLERS"]);
+    let log = run(dir.path(), 1, &[]);
+    assert!(log.contains("the cluster-wide 2 applies"), "{log}");
+}
