@@ -332,7 +332,7 @@ async fn estimate(
 /// Reads all replicas and their sizes. A partial view would understate the moves.
 async fn observe(connection: &ConnectionArguments, name: &str) -> Result<Model> {
     let cluster = connection.kafka_cluster(name).await?;
-    let mut snapshot = Snapshot::take(&cluster).await?;
+    let mut snapshot = Snapshot::for_planning(&cluster).await?;
     let hint = "Use --user to select a KafkaUser that may describe the cluster and all topics.";
     if let Some(error) = snapshot.size_errors.pop() {
         return Err(Error::Failed(format!("{error}\n{hint}")));

@@ -60,7 +60,7 @@ const BROKER_RESOURCE: i8 = 4;
 pub(crate) const LEVELS_RESOURCE: &str = "-4";
 /// Holds the phase and the source of a cluster restore.
 pub(crate) const RESTORE_RESOURCE: &str = "restore";
-/// Holds the source of each topic restore.
+/// Holds the source of each topic restore, and the offsets of restored partitions.
 pub(crate) const TOPIC_RESTORES_RESOURCE: &str = "restore.topics";
 /// Exists if the groups are placed in `__consumer_offsets` as by release 0.1.0.
 pub const PLACEMENT_RESOURCE: &str = "restore.placement";

@@ -42,8 +42,8 @@ impl Broker {
 #[test]
 fn defines_each_kafka_config_once() {
     // Topic: 37 + 1 internal + 6 of Barnabas. Broker: 379 + 3 dynamic throttles + 2 of the standard
-    // authorizer + 82 of Barnabas. Group: 27. Client metrics: 3.
-    for (scope, count) in SCOPES.into_iter().zip([44, 466, 27, 3]) {
+    // authorizer + 83 of Barnabas. Group: 27. Client metrics: 3.
+    for (scope, count) in SCOPES.into_iter().zip([44, 467, 27, 3]) {
         let names: BTreeSet<_> = definitions(scope).map(|definition| definition.name).collect();
         assert_eq!(names.len(), count, "{scope:?}");
         assert_eq!(definitions(scope).count(), count, "{scope:?}");
