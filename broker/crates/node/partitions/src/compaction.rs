@@ -6,6 +6,7 @@ mod removal;
 
 use std::cell::Cell;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_runtime::disk::DiskThreads;
 use barnabas_storage::{CleanError, CleanOptions, Cleaned, LogError, Pace, Severity};
@@ -36,8 +37,9 @@ pub async fn clean_logs(partitions: Arc<Partitions>) {
 /// Cleans logs until none is due, then backs off.
 async fn clean_all_due(partitions: &Arc<Partitions>) {
     partitions.record_run();
-    let is_compacted = |replica: &Arc<Replica>| replica.settings().log.compact;
-    if partitions.all().iter().any(is_compacted) {
+    let logs = partitions.all().into_iter().map(|replica| Arc::clone(&replica.settings().log));
+    let shortest_lag_ms = logs.filter(|log| log.compact).map(|log| log.max_compaction_lag_ms).min();
+    if shortest_lag_ms.is_some() {
         match DiskThreads::start("cleaner", 1) {
             Ok(thread) => loop {
                 let all = Arc::clone(partitions);
@@ -50,7 +52,13 @@ async fn clean_all_due(partitions: &Arc<Partitions>) {
         }
         partitions.cleaner.logs().deferred.clear();
     }
-    tokio::time::sleep(partitions.cleaner.settings().backoff).await;
+    tokio::time::sleep(backoff(partitions.cleaner.settings().backoff, shortest_lag_ms)).await;
+}
+
+/// A short `max.compaction.lag.ms` shortens the configured backoff, down to a second.
+fn backoff(configured: Duration, lag_ms: Option<i64>) -> Duration {
+    let limit_ms = lag_ms.map_or(u64::MAX, |ms| (ms.unsigned_abs() / 6).max(1_000));
+    configured.min(Duration::from_millis(limit_ms))
 }
 
 impl Partitions {
@@ -158,5 +166,16 @@ impl Partitions {
                 "failed to read a log; it is uncleanable until restart"
             );
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_lag_shortens_backoff() {
+        let seconds = |lag_ms| backoff(Duration::from_secs(15), lag_ms).as_secs();
+        assert_eq!([None, Some(i64::MAX), Some(30_000), Some(1)].map(seconds), [15, 15, 5, 1]);
     }
 }

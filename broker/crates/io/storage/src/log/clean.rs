@@ -8,7 +8,7 @@ mod cleaning;
 
 use std::cell::Cell;
 use std::sync::atomic::Ordering;
-use std::sync::{MutexGuard, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 
 use barnabas_bugs::Unpoisoned;
 
