@@ -45,6 +45,6 @@ fn has_digits_around_point(text: &str) -> bool {
 }
 
 fn is_uuid(text: &str) -> bool {
-    let digits = || text.bytes().filter(|byte| *byte != b'-');
-    digits().count() == 32 && digits().all(|byte| byte.is_ascii_hexdigit())
+    text.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+        && text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())
 }

@@ -85,6 +85,7 @@ fn rejects_typed_text_for_every_logical_type() {
     assert_eq!(typed(&with_string, "'n/a'").unwrap(), b"\x02\x06n/a");
     let uuid = parse(&logical("'string'", "uuid")).unwrap();
     assert_eq!(typed(&uuid, "'123E4567-e89b-12d3-a456-426614174000'").unwrap().len(), 37);
+    assert!(typed(&uuid, "'123e4567e89b12d3a456426614174000'").is_err());
 }
 
 #[test]
