@@ -71,6 +71,12 @@ impl GroupFinder {
         let is_complete = survey.problems.is_empty();
         Box::pin(self.read_unselected(inspector, others, is_complete)).await;
         self.unselected.report(self.sees_all, &mut survey);
+        if definition.groups.exclude.iter().any(|pattern| pattern == "*") {
+            // The link copies no offsets, so it does not depend on the coordinators.
+            survey.problems.clear();
+            self.expirable.clear();
+            return survey;
+        }
         if is_complete && definition.state == DesiredState::Mirroring {
             survey.gone = Box::pin(self.find_gone(inspector, &selected)).await;
         }
