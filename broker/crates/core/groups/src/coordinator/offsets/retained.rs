@@ -44,9 +44,12 @@ impl Coordinator {
             output.records.extend(tombstones.unwrap_or_default());
         }
         if let Some(excess) = self.retained.len().checked_sub(RETAINED_MAX + 1) {
-            let mut times: Vec<_> = self.retained.values().map(|it| it.committed_ms).collect();
-            let last_ms = *times.select_nth_unstable(excess).1;
-            self.drop_retained(output, |it| it.committed_ms <= last_ms);
+            let mut all = Vec::from_iter(self.retained.iter().map(|(k, v)| (v.committed_ms, k)));
+            all.select_nth_unstable(excess);
+            for key in Vec::from_iter(all[..=excess].iter().map(|(_, key)| (*key).clone())) {
+                output.records.extend(record::retained(&key, None));
+                self.retained.remove(&key);
+            }
         }
     }
 
@@ -226,7 +229,7 @@ mod tests {
         let mut fixture = deleted_at(40);
         let (_, committed) = fixture.coordinator.retained.first_key_value().unwrap();
         let later = CommittedOffset { committed_ms: 1, ..committed.clone() };
-        let others = (0..).take(RETAINED_MAX).map(|it| (key("h", "u", OLD, it), later.clone()));
+        let others = (0..).take(RETAINED_MAX + 1).map(|it| (key("h", "u", OLD, it), later.clone()));
         fixture.coordinator.retained.extend(others);
         delete(&mut fixture, OLD);
         assert_eq!(fixture.coordinator.retained.len(), RETAINED_MAX);
