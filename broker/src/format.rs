@@ -100,7 +100,7 @@ pub(crate) fn settings(
         settings.apply_override(text)?;
     }
     if source.in_container {
-        environment::volume::apply(&mut settings, true, Path::new("/"))?;
+        environment::volume::apply_to_file(&mut settings, Path::new("/"))?;
     }
     let variables = environment::variables();
     settings.apply_java_options(&environment::java_options(&variables))?;

@@ -344,6 +344,19 @@ fn default_log_dir_is_the_volume_unless_another_is_in_use() {
 }
 
 #[test]
+fn log_dir_of_the_sample_file_is_the_volume_unless_it_is_in_use() {
+    let dir = |root: TempDir| {
+        let sample = "log.dirs=/tmp/kraft-combined-logs";
+        let mut settings = Settings::parse(sample, Path::new("file")).unwrap();
+        volume::apply_to_file(&mut settings, root.path()).unwrap();
+        settings.list("log.dirs").unwrap()
+    };
+    assert_eq!(dir(mount(&[])), ["/var/lib/kafka/data"]);
+    let formatted = mount(&[("tmp/kraft-combined-logs/meta.properties", "")]);
+    assert_eq!(dir(formatted), ["/tmp/kraft-combined-logs"]);
+}
+
+#[test]
 fn written_properties_have_the_same_values() {
     let mut settings = Settings::default();
     settings.set("ssl.keystore.key", "a\\n\r\nlog.dirs=/b\\", Origin::Preset).unwrap();

@@ -11,7 +11,7 @@ const CONFIGURED_DIR: &str = "/tmp/kafka-logs";
 pub(super) const UNCONFIGURED_DIR: &str = "/tmp/kraft-combined-logs";
 
 /// Defaults `log.dirs` to the volume, unless a directory of `apache/kafka` is formatted or mounted.
-pub(crate) fn apply(
+pub(super) fn apply(
     settings: &mut Settings,
     is_configured: bool,
     root: &Path,
@@ -19,6 +19,19 @@ pub(crate) fn apply(
     if settings.names_log_dirs() {
         return Ok(());
     }
+    choose(settings, is_configured, root)
+}
+
+/// Like [`apply`], for a script's properties file. The directory in the image's sample file counts
+/// as unset.
+pub(crate) fn apply_to_file(settings: &mut Settings, root: &Path) -> Result<(), SettingsError> {
+    if settings.list("log.dirs")? == [UNCONFIGURED_DIR] {
+        return choose(settings, false, root);
+    }
+    apply(settings, true, root)
+}
+
+fn choose(settings: &mut Settings, is_configured: bool, root: &Path) -> Result<(), SettingsError> {
     let mut dirs = [UNCONFIGURED_DIR, CONFIGURED_DIR, VOLUME];
     if is_configured {
         dirs.swap(0, 1);
