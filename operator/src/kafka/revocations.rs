@@ -27,7 +27,7 @@ impl Admin {
         broker: Option<i32>,
         users: &[String],
     ) -> Result<Option<Revocations>, Error> {
-        let name = broker.map(|id| id.to_string()).unwrap_or_default();
+        let name = broker.map_or_default(|id| id.to_string());
         let mut all = Revocations::new();
         for users in users.chunks(USERS_MAX) {
             let entries =

@@ -97,7 +97,7 @@ reasons! {
         TargetRecreated:
             "The mirror is stopped, because it has offsets for a topic whose copy was deleted or \
              recreated, and would not copy the earlier records again.",
-            "Remove the topic's offsets as the message describes, or \
+            "Copy the topic with another KafkaMirror, as the message describes, or \
              [accept](../data/connect.md#mirror-warnings) the gap.";
         TooManyTopics:
             "The names of the selected topics exceed a [limit](limits.md). The mirror keeps its \

@@ -20,9 +20,6 @@ use crate::connect::runtime::{AccessScope, Runtime};
 use crate::kafka::{Copies, SourceLag};
 use crate::reason::Reason;
 
-const REMOVE_OFFSETS: &str = "set state: stopped, remove this topic's offsets with barnabas \
-    connector reset-offsets --file, and set state: running";
-
 /// The health of a mirror that must be stopped.
 pub(super) fn check(
     mirror: &KafkaMirror,
@@ -42,8 +39,9 @@ pub(super) fn check(
         let topic = copies?.recreated.as_ref().filter(|_| !is_accepted)?;
         let message = format!(
             "the copy of {topic} was deleted or recreated, and would lack the records before the \
-             mirror's offsets. To copy them again, {REMOVE_OFFSETS}. To continue without them, set \
-             the annotation {ACCEPT}=TargetRecreated"
+             mirror's offsets. To copy them again, add the topic to spec.excludeTopics, delete its \
+             copy, and select it in a KafkaMirror of another name. To continue without them, set \
+             the annotation {ACCEPT}=TargetRecreated. Groups then get the offsets of the old copy"
         );
         Some(Health::stalled(Reason::TargetRecreated, message))
     })
@@ -79,10 +77,11 @@ fn check_source(
         })?;
         (Reason::TopicRecreated, format!("{topic} has a new topic ID, so it was recreated"))
     };
-    Some(Health::stalled(
-        reason,
-        format!("{cause}, and records would be skipped: {REMOVE_OFFSETS}"),
-    ))
+    let message = format!(
+        "{cause}, and records would be skipped: set state: stopped, remove this topic's offsets \
+         with barnabas connector reset-offsets --file, and set state: running"
+    );
+    Some(Health::stalled(reason, message))
 }
 
 /// Whether the source may be measured while the mirror has no tasks. A tenant's workers must first

@@ -28,7 +28,7 @@ const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
 const CONCURRENCY: usize = 4;
 
 /// What a sample has found.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Found {
     /// `None` if the measurement failed.
     pub lag: Option<SourceLag>,

@@ -416,8 +416,7 @@ impl Pass<'_> {
             }
             if reports.len() == connectors.len() {
                 let found = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
-                let lag = found.map(|it| it.lag.clone());
-                statuses.write(self.context, resource, reports, lag, self.now).await;
+                statuses.write(self.context, resource, reports, found.cloned(), self.now).await;
             }
         }
     }

@@ -13,6 +13,7 @@ use kube::{Api, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::lag::Found;
 use super::{findings, guard, status};
 use crate::condition::Health;
 use crate::connect::context::Context;
@@ -28,8 +29,8 @@ pub(super) struct Report {
     pub health: Health,
 }
 
-/// A lag measurement: not taken yet, failed, or its result.
-pub(super) type Measured = Option<Option<SourceLag>>;
+/// `None` until a measurement has ended.
+pub(super) type Measured = Option<Found>;
 
 /// A kind whose resources consist of connectors.
 pub(super) trait Member:
@@ -124,14 +125,14 @@ impl<K: Member> Statuses<K> {
                     ConnectorStatus { connector_name, restarts, ..ConnectorStatus::default() };
                 Report { status, health: health.clone() }
             });
-        self.write(context, resource, reports.collect(), Some(None), now).await;
+        self.write(context, resource, reports.collect(), Some(Found::default()), now).await;
     }
 }
 
 impl NewStatus {
     fn lag(&self, before: Option<&Lag>) -> Option<Lag> {
         let Some(measured) = &self.lag else { return before.cloned() };
-        measured.as_ref().map(|lag| status::lag(before, lag.records, self.now))
+        measured.lag.as_ref().map(|lag| status::lag(before, lag.records, self.now))
     }
 }
 
@@ -179,7 +180,7 @@ impl Member for KafkaMirror {
 
     fn status(&self, before: &Self::Status, new: NewStatus) -> Self::Status {
         let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-        let sample = new.lag.as_ref().map(Option::as_ref);
+        let sample = new.lag.as_ref().map(|it| it.lag.as_ref());
         let sizes = |lag: Option<&SourceLag>| {
             lag.map(|it| (count(it.topics), count(it.partitions))).unzip()
         };
@@ -207,6 +208,9 @@ impl Member for KafkaMirror {
         }
         if let Some(sample) = sample.flatten().filter(|_| !is_held) {
             findings::record(self, &mut status, sample, new.now);
+        }
+        if let Some(copies) = new.lag.and_then(|it| it.unmeasured).filter(|_| !is_held) {
+            status.target_topic_ids = copies.ids;
         }
         let warnings = findings::warnings(self, &status, new.now);
         warn(&mut status.conditions, &warnings, &before.conditions, new.now);
