@@ -11,7 +11,7 @@ use crate::error::{Error, Result};
 use crate::registry::{Part, SchemaCache, dependencies, parse, read_version, split_version};
 
 const ARRAY_HINT: &str = "; if this is an array of records, split it with `jq -c '.[]'`";
-const DECIMAL_HINT: &str = "; if the string is the encoded value, use --decimal-bytes";
+const DECIMAL_HINT: &str = "; use --decimal-bytes only for raw bytes that a consumer printed";
 
 #[derive(Debug, Args)]
 pub(crate) struct EncodeArguments {

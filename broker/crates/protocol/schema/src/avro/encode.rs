@@ -70,7 +70,7 @@ impl Encoder<'_> {
                 })
             }
             (kind, _) if kind.has_json_type_of(value) => {
-                self.check_string(id, value)?;
+                self.check_meaning(id, value)?;
                 self.scalar(kind, value)
             }
             _ => self.readable(id, value),
@@ -113,13 +113,16 @@ impl Encoder<'_> {
         }
     }
 
-    /// Defaults and escaped strings are exempt.
-    fn check_string(&mut self, id: TypeId, value: &Json) -> Result<()> {
+    /// Rejects raw values that are probably mistakes. Defaults and escaped strings are exempt.
+    fn check_meaning(&mut self, id: TypeId, value: &Json) -> Result<()> {
         let schema = &self.model.types[id];
         match value {
             Json::String(text) if !self.is_in_default && schema.logical_type().is_some() => {
                 self.size.add(text.len())?;
                 check_string(schema, text, self.decimals)
+            }
+            Json::Number(number) if !self.is_in_default && self.decimals == DecimalBytes::Typed => {
+                TemporalType::of(schema).map_or(Ok(()), |it| it.check_typed(number.as_str()))
             }
             _ => Ok(()),
         }
@@ -205,7 +208,7 @@ impl Encoder<'_> {
             self.has_readable = false;
             if let Err(error) = self.branch(branches, index, inner, depth) {
                 // A rejected decimal must not become a map of strings.
-                self.check_string(id, inner)?;
+                self.check_meaning(id, inner)?;
                 self.size.add(error.path.len() + error.message.len())?;
                 first_error = Some(error);
             } else if self.has_readable && self.model.is_tag_ambiguous(branches, id) {

@@ -49,11 +49,22 @@ impl TemporalType {
         let nanos = self.nanos(text).filter(|it| it % self.unit_nanos() == 0);
         nanos.and_then(|it| i64::try_from(it / self.unit_nanos()).ok()).ok_or_else(|| {
             DataError::new(format!(
-                "{} does not fit the logical type: write a number, or text like {}",
+                "{} does not fit the logical type: write text like {}",
                 excerpt(text),
                 self.print(DateTime::constant(2026, 12, 31, 23, 59, 0, 0))
             ))
         })
+    }
+
+    /// Rejects a date such as 20261231, which as a number of days is after the year 50,000.
+    pub(in crate::avro) fn check_typed(self, number: &str) -> Result<()> {
+        let is_date = |it: i32| (19_000_101..=21_001_231).contains(&it);
+        if self.shape == Shape::Date && number.parse().is_ok_and(is_date) {
+            return Err(DataError::new(format!(
+                "{number} would be stored as a number of days: write text like \"2026-12-31\""
+            )));
+        }
+        Ok(())
     }
 
     /// `None` if `value` is out of range.

@@ -89,6 +89,15 @@ fn rejects_typed_text_for_every_logical_type() {
 }
 
 #[test]
+fn rejects_typed_date_without_dashes() {
+    let date = logical("'int'", "date");
+    for schema in [date.clone(), format!("['null',{date}]")].map(|it| parse(&it).unwrap()) {
+        assert!(typed(&schema, "20260304").unwrap_err().message.contains("2026-12-31"));
+        assert_eq!(typed(&schema, "20516").unwrap(), typed(&schema, "'2026-03-04'").unwrap());
+    }
+}
+
+#[test]
 fn an_escape_applies_to_one_string() {
     let schema = parse(&format!("{{'type':'array','items':{}}}", decimal(6))).unwrap();
     assert_eq!(typed(&schema, r"['\u00320']").unwrap(), b"\x02\x0420\0");
