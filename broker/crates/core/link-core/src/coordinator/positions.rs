@@ -51,8 +51,8 @@ impl LostPositions {
         let blocker = groups.first().map(|first| {
             let message = format!(
                 "Groups that may miss unread records after a cut-over: {}, such as {first}. The \
-                 link's warnings give the causes. Fix those, or add `*:{POSITION_LOST}` to the \
-                 link's approvals.",
+                 link's warnings give the causes. Fix those, or add `GROUP:{POSITION_LOST}` to \
+                 the link's approvals, or `*:{POSITION_LOST}` for all groups.",
                 groups.len()
             );
             // Release 0.5.0 rejects new reasons.
