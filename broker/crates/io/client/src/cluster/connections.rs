@@ -86,7 +86,7 @@ impl Client {
         delay: Duration,
     ) -> Result<PerBroker<T>> {
         let results = self.ask_brokers(CONNECTIONS_RESOURCE, Some(&split(query)), delay).await?;
-        let parse = |parts: Vec<_>| parse_entries(&parts);
+        let parse = |parts: Vec<_>| parse_entries("connections", &parts);
         Ok(results.into_iter().map(|(id, parts)| (id, parts.and_then(parse))).collect())
     }
 

@@ -103,15 +103,16 @@ pub fn reply(value: &impl Serialize) -> Vec<DescribeConfigsResourceResult> {
 pub fn parse_reply<T: DeserializeOwned>(mut response: DescribeConfigsResponse) -> Result<T> {
     let result = response.results.pop().ok_or_else(no_result)?;
     check_extension("cluster links", result.error_code, result.error_message)?;
-    parse_entries(&result.configs)
+    parse_entries("link", &result.configs)
 }
 
 /// Decodes a [`reply`].
 pub(super) fn parse_entries<T: DeserializeOwned>(
+    kind: &str,
     entries: &[DescribeConfigsResourceResult],
 ) -> Result<T> {
     join(entries.iter().filter_map(|it| it.value.as_ref()))
-        .map_err(|error| ClientError::InvalidResponse(error.to_string()))
+        .map_err(|error| ClientError::InvalidResponse(format!("invalid {kind} response: {error}")))
 }
 
 /// Encodes a [`LinkRequest::Put`] or [`LinkRequest::Delete`].
