@@ -113,7 +113,9 @@ spec:
                 maxItems: 1000
                 type: array
               groups:
-                description: The groups whose offsets in the link's topics are copied. `*` matches any characters. Those that read these topics must be empty for a promotion. Defaults to all.
+                default:
+                - '*'
+                description: The groups whose offsets in the link's topics are copied. `*` matches any characters. Those that read these topics must be empty for a promotion.
                 items:
                   maxLength: 255
                   minLength: 1
