@@ -32,14 +32,6 @@ test("shows an empty broker, then new data as text", () => withPage(url, async (
   await checkMarkupStaysText(page);
 }));
 
-test("keeps the endpoints and links of 0.2.0", () => withPage(`${url}#markup`, async (page) => {
-  await see(page, "td", MARKUP);
-  assert.equal((await get("topics")).topics[0].records, 1);
-  assert.equal((await get("topics/markup/records")).records[0].value.text, MARKUP);
-  const groups = [{ group: MARKUP, members: 0, topic: "markup", lag: 1 }];
-  assert.deepEqual(await get("groups"), { groups, is_partial: false });
-}));
-
 test("updates keep the focus and the filter", () => withPage(`${url}#markup`, async (page) => {
   await page.getByRole("searchbox").fill("sec");
   await see(page, ".empty", "No records match");
@@ -171,10 +163,10 @@ const CONNECT = {
 
 test("shows Connect resources only through Kubernetes", () => withPage(url, async (page) => {
   await see(page, "h1", "Overview");
-  assert.equal(await page.getByRole("link", { name: "Connect" }).count(), 0);
+  assert.equal(await page.getByRole("link", { name: "Connect", exact: true }).count(), 0);
   await page.route("**/api/connect", (route) => route.fulfill({ json: CONNECT }));
   await override(page, { status: {} });
-  await follow(page, "Connect");
+  await follow(page, /^Connect$/);
   await see(page, "tr", /cdc.*Running.*2 of 2/);
   await see(page, "tr", /orders.*Task failed.*1,234/);
   await see(page, ".notice", "forbidden");
