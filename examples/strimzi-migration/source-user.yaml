@@ -13,3 +13,5 @@ spec:
       operations: [Describe, DescribeConfigs, Read]
     - resource: {type: group, name: '*'}
       operations: [Describe]
+    - resource: {type: cluster}
+      operations: [Describe]

@@ -8,9 +8,10 @@ use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use serde_json::Value;
 
 /// The protocol's codes for Strimzi's words.
-const CODES: [(&str, i8); 12] = [
+const CODES: [(&str, i8); 13] = [
     ("topic", 2),
     ("group", 3),
+    ("cluster", 4),
     ("transactionalId", 5),
     ("literal", 3),
     ("prefix", 4),
@@ -34,7 +35,7 @@ pub(super) fn create(connection: &mut Connection, principal: &str, user: &Value)
         for operation in acl["operations"].as_array().context("no operations")? {
             creations.push(AclCreation {
                 resource_type: code(&resource["type"], "")?,
-                resource_name: resource["name"].as_str().context("no name")?.to_owned(),
+                resource_name: resource["name"].as_str().unwrap_or("kafka-cluster").to_owned(),
                 resource_pattern_type: code(&resource["patternType"], "literal")?,
                 principal: format!("User:{principal}"),
                 host: "*".to_owned(),

@@ -16,8 +16,8 @@ pub(super) struct LostPositions {
     pub warnings: Vec<LinkWarning>,
     /// Present until all losses are approved.
     pub blocker: Option<Problem>,
-    /// Whether the blocker has a cause other than groups that cannot be inspected. A rebalance has
-    /// that effect on any group.
+    /// Whether the blocker has a cause other than groups that cannot be listed or inspected. A
+    /// rebalance has that effect on any group.
     pub is_certain: bool,
 }
 
@@ -48,16 +48,24 @@ impl LostPositions {
         let mut groups = Vec::from_iter(certain.filter(is_unapproved));
         let is_certain = !groups.is_empty();
         groups.extend(unselected(Relation::Unknown).filter(is_unapproved));
-        let blocker = groups.first().map(|first| {
-            let message = format!(
+        let known = groups.first().map(|first| {
+            format!(
                 "Groups that may miss unread records after a cut-over: {}, such as {first}. The \
                  link's warnings give the causes. Fix those, or add `GROUP:{POSITION_LOST}` to \
                  the link's approvals, or `*:{POSITION_LOST}` for all groups.",
                 groups.len()
-            );
-            // Release 0.5.0 rejects new reasons.
-            problem(Reason::ConfigApprovalRequired, "", message)
+            )
         });
+        let hidden = survey.warnings.iter().find(|it| it.reason == LinkWarning::GROUPS_HIDDEN);
+        let hidden = hidden.filter(|_| is_unapproved(&"*")).map(|cause| {
+            format!(
+                "{} To accept that such groups miss unread records, add `*:{POSITION_LOST}` to \
+                 the link's approvals.",
+                cause.message
+            )
+        });
+        // Release 0.5.0 rejects new reasons.
+        let blocker = known.or(hidden).map(|it| problem(Reason::ConfigApprovalRequired, "", it));
         let warnings = LinkWarning::list(LinkWarning::POSITION_TRIMMED, trimmed);
         Self { warnings, blocker, is_certain }
     }

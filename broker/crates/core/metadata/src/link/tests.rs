@@ -67,6 +67,7 @@ fn rejects_invalid_definitions() {
     let mut valid = definition("[::1]:9092", "a.*");
     valid.approvals.push("*:position=lost".to_owned());
     assert_eq!(valid.validate(), Ok(()));
+    let approving = |it: &str| LinkDefinition { approvals: vec![it.to_owned()], ..valid.clone() };
     assert_eq!(valid.bootstrap_addresses(), [("::1".to_owned(), 9092)]);
     for (invalid, expected) in [
         (definition("old", "a"), "HOST:PORT"),
@@ -74,7 +75,8 @@ fn rejects_invalid_definitions() {
         (definition("old:1", "a _schemas"), "link of its own"),
         (definition("old:1", &"a".repeat(MAX_VALUE_LEN)), "exceeds"),
         (LinkDefinition { credentials: Some("../a".to_owned()), ..valid.clone() }, "credentials"),
-        (LinkDefinition { approvals: vec!["a".to_owned()], ..valid }, "KEY=VALUE"),
+        (approving("a"), "KEY=VALUE"),
+        (approving("*:positions=lost"), "GROUP:position=lost"),
     ] {
         assert!(invalid.validate().unwrap_err().contains(expected), "{expected}");
     }

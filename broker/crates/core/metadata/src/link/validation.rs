@@ -92,11 +92,17 @@ impl LinkDefinition {
             validate_config(name, value)?;
         }
         for approval in &self.approvals {
-            let invalid = || format!("the approval {approval:?} is invalid: use TOPIC:KEY=VALUE");
+            let invalid = || {
+                format!(
+                    "the approval {approval:?} is invalid: use TOPIC:KEY=VALUE with a topic \
+                     config, TOPIC:{COMPACTION_VERIFIED} or GROUP:{POSITION_LOST}"
+                )
+            };
             let (pattern, change) = approval.split_once(':').ok_or_else(invalid)?;
             let (name, value) = change.split_once('=').ok_or_else(invalid)?;
             validate_topic_pattern(pattern)?;
             if ![COMPACTION_VERIFIED, POSITION_LOST].contains(&change) {
+                config::find(Scope::Topic, name).map_err(|_| invalid())?;
                 validate_config(name, value)?;
             }
         }

@@ -42,7 +42,11 @@ fn floor(it: &mut Fixture) -> Option<i64> {
 
 #[test]
 fn lost_positions_block_promotion_until_approved_but_no_failover() {
-    let cases: [(Change, bool); 3] = [
+    let hide: Change = |it| {
+        it.survey.warnings = LinkWarning::list(LinkWarning::GROUPS_HIDDEN, [("", String::new())]);
+    };
+    let cases: [(Change, bool); 4] = [
+        (hide, false),
         (|it| it.survey.unselected.push(("g".to_owned(), Relation::Reader)), true),
         (|it| it.survey.unselected.push(("g".to_owned(), Relation::Unknown)), false),
         (|it| it.leader(0).log_start = 8, true),
