@@ -141,8 +141,12 @@ impl Coordinator {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
         group.renew_session(&request.member_id, context, &mut self.timers);
+        let start = |topic: Uuid, partition: i32| {
+            let rereads = self.has_shared(name, topic, partition);
+            (partition, if rereads { 0 } else { group.initial_offset(topic, partition) })
+        };
         let offsets = uninitialized.into_iter().map(|(topic, partitions)| {
-            (topic, partitions.iter().map(|it| (*it, group.initial_offset(topic, *it))).collect())
+            (topic, partitions.iter().map(|it| start(topic, *it)).collect())
         });
         let uninitialized =
             InitialStates { epoch: group.epoch(), start_offsets: offsets.collect() };

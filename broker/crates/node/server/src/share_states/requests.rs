@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_groups::{InitialStates, Partitions};
 use barnabas_metadata::Image;
+use barnabas_metadata::restore::RestoredLog;
 use barnabas_wire::api::{
     DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
     InitializeShareGroupStateResponse, ReadShareGroupStateSummaryRequest,
@@ -30,10 +31,15 @@ pub(crate) struct StateSummary {
 
 /// Initializes or resets the state of partitions (InitializeShareGroupState).
 pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates) -> Results<()> {
-    let topics = initial.start_offsets.iter();
-    let pending = topics.flat_map(|(topic, offsets)| {
-        offsets.iter().map(move |(number, offset)| ((*topic, *number), *offset))
-    });
+    let (image, now_ms) = (node.cluster.image.load_full(), node.clock.wall_ms());
+    let mut pending = BTreeMap::new();
+    for (&topic, offsets) in &initial.start_offsets {
+        for (&number, &offset) in offsets {
+            let log = RestoredLog::of(&image, topic, number);
+            let rewinds = log.is_some_and(|it| now_ms < it.rewind_until_ms);
+            pending.insert((topic, number), if rewinds { offset.max(0) } else { offset });
+        }
+    }
     let build = |topics: BTreeMap<Uuid, Vec<(i32, i64)>>| {
         use initialize_share_group_state::{InitializeStateData, PartitionData};
         let data = |(partition, start_offset)| PartitionData {
@@ -56,7 +62,7 @@ pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates
         });
         results.collect()
     };
-    let fan_out = FanOut { node, group, pending: pending.collect(), build, read };
+    let fan_out = FanOut { node, group, pending, build, read };
     fan_out.send::<InitializeShareGroupStateRequest, ()>().await
 }
 

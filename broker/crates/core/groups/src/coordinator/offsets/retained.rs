@@ -14,6 +14,11 @@ use crate::record::{self, RetainedKey};
 
 /// Maximum retained offsets per coordinator. Those of the earliest deletions are dropped first.
 const RETAINED_MAX: usize = 100_000;
+/// An offset counts once more for each such length of its names and metadata.
+const TEXT_BYTES_PER_OFFSET: usize = 256;
+/// The partition of an entry which records only that a share group read the topic. Its start
+/// offsets belong to the share coordinator, which deletes them.
+const SHARE_MARK: i32 = -1;
 
 impl Coordinator {
     /// Deletes the offsets of deleted topics, but not of recreated topics with the same name.
@@ -43,14 +48,78 @@ impl Coordinator {
                 self.offsets.remove_where(&group, |name, _, it| deleted_id(name, it).is_some());
             output.records.extend(tombstones.unwrap_or_default());
         }
-        if let Some(excess) = self.retained.len().checked_sub(RETAINED_MAX + 1) {
-            let mut all = Vec::from_iter(self.retained.iter().map(|(k, v)| (v.committed_ms, k)));
-            all.select_nth_unstable(excess);
-            for key in Vec::from_iter(all[..=excess].iter().map(|(_, key)| (*key).clone())) {
-                output.records.extend(record::retained(&key, None));
-                self.retained.remove(&key);
-            }
+        if has_backups {
+            self.mark_share_groups(topics, now_ms, output);
         }
+        self.limit_retained(output);
+    }
+
+    fn mark_share_groups(
+        &mut self,
+        topics: &BTreeMap<Uuid, String>,
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) {
+        let groups = self.groups.iter().filter_map(|(name, it)| Some((name, it.as_share()?)));
+        let keys = groups.flat_map(|(name, group)| {
+            let read = group.states().initialized.keys();
+            read.filter_map(move |id| Some(key(name, topics.get(id)?, *id, SHARE_MARK)))
+        });
+        for key in Vec::from_iter(keys) {
+            let mark = CommittedOffset {
+                offset: 0,
+                leader_epoch: -1,
+                metadata: String::new(),
+                committed_ms: now_ms + self.config.wall_ahead_ms,
+                expires_ms: None,
+                topic_id: Uuid::ZERO,
+                origin: OffsetOrigin::Local,
+            };
+            self.put_retained(key, mark, output);
+        }
+    }
+
+    /// Whether a share group read the topic from which a partition was restored.
+    pub(in crate::coordinator) fn has_shared(&self, group: &str, id: Uuid, partition: i32) -> bool {
+        let restored = self.cluster.topic(id).zip(self.cluster.restored_from(id, partition));
+        restored.is_some_and(|(topic, (source, _))| {
+            // A coordinator that was not loaded during the deletion has no mark.
+            self.has_share_state(group, source)
+                || self.retained.contains_key(&key(group, &topic.name, source, SHARE_MARK))
+        })
+    }
+
+    fn has_share_state(&self, group: &str, topic: Uuid) -> bool {
+        let group = self.group(group).and_then(Group::as_share);
+        group.is_some_and(|it| it.states().initialized.contains_key(&topic))
+    }
+
+    /// Whether an entry is the mark of a share group that has yet to read the restored topic.
+    fn is_awaited_mark(&self, key: &RetainedKey) -> bool {
+        let is_awaited =
+            |id: Uuid| self.has_shared(&key.group, id, 0) && !self.has_share_state(&key.group, id);
+        key.partition == SHARE_MARK
+            && self.is_share_group(&key.group)
+            && self.cluster.topic_by_name(&key.topic).is_some_and(|it| is_awaited(it.id))
+    }
+
+    fn limit_retained(&mut self, output: &mut GroupOutput) {
+        let weight = |(key, it): &(&RetainedKey, &CommittedOffset)| {
+            1 + (key.group.len() + key.topic.len() + it.metadata.len()) / TEXT_BYTES_PER_OFFSET
+        };
+        let mut total: usize = self.retained.iter().map(|it| weight(&it)).sum();
+        if total <= RETAINED_MAX {
+            return;
+        }
+        let mut all = Vec::from_iter(&self.retained);
+        all.sort_by_key(|(_, it)| it.committed_ms);
+        let dropped = all.into_iter().take_while(|it| {
+            let is_over = total > RETAINED_MAX;
+            total -= weight(it);
+            is_over
+        });
+        let dropped = dropped.map(|(key, _)| key.clone()).collect();
+        self.remove_retained(dropped, output);
     }
 
     /// Whether [`Self::restore_offsets`] has work for the group.
@@ -94,7 +163,8 @@ impl Coordinator {
         let retained = self.retained.range(first..);
         let retained = retained.take_while(|(key, _)| group.is_none_or(|it| it == key.group));
         let retained = retained.filter_map(|(key, it)| {
-            let id = id_of(&key.topic).filter(|id| *id != it.topic_id)?;
+            let id = id_of(&key.topic);
+            let id = id.filter(|id| *id != it.topic_id && key.partition != SHARE_MARK)?;
             due(key.clone(), it, id)
         });
         let mut all: Vec<_> = retained.collect();
@@ -138,8 +208,16 @@ impl Coordinator {
         output: &mut GroupOutput,
         is_dropped: impl Fn(&CommittedOffset) -> bool,
     ) {
-        let dropped = self.retained.extract_if(.., |_, it| is_dropped(it));
-        output.records.extend(dropped.flat_map(|(key, _)| record::retained(&key, None)));
+        let dropped = self.retained.iter().filter(|(_, it)| is_dropped(it)).map(|(key, _)| key);
+        let dropped = dropped.filter(|key| !self.is_awaited_mark(key)).cloned().collect();
+        self.remove_retained(dropped, output);
+    }
+
+    fn remove_retained(&mut self, keys: Vec<RetainedKey>, output: &mut GroupOutput) {
+        for key in keys {
+            output.records.extend(record::retained(&key, None));
+            self.retained.remove(&key);
+        }
     }
 }
 
@@ -226,13 +304,16 @@ mod tests {
 
     #[test]
     fn drops_earliest_deletions_at_limit() {
-        let mut fixture = deleted_at(40);
-        let (_, committed) = fixture.coordinator.retained.first_key_value().unwrap();
-        let later = CommittedOffset { committed_ms: 1, ..committed.clone() };
-        let others = (0..).take(RETAINED_MAX + 1).map(|it| (key("h", "u", OLD, it), later.clone()));
-        fixture.coordinator.retained.extend(others);
-        delete(&mut fixture, OLD);
-        assert_eq!(fixture.coordinator.retained.len(), RETAINED_MAX);
-        assert_eq!(restore(&mut fixture, 100), None);
+        for (bytes, limit) in [(0, RETAINED_MAX), (4_000, RETAINED_MAX / 16)] {
+            let mut fixture = deleted_at(40);
+            let (_, committed) = fixture.coordinator.retained.first_key_value().unwrap();
+            let metadata = "m".repeat(bytes);
+            let later = CommittedOffset { committed_ms: 1, metadata, ..committed.clone() };
+            let others = (0..).take(limit + 1).map(|it| (key("h", "u", OLD, it), later.clone()));
+            fixture.coordinator.retained.extend(others);
+            delete(&mut fixture, OLD);
+            assert_eq!(fixture.coordinator.retained.len(), limit);
+            assert_eq!(restore(&mut fixture, 100), None);
+        }
     }
 }

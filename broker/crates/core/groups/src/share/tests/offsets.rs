@@ -1,6 +1,7 @@
 //! Tests of admin operations on share group offsets.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_share_group_offsets::{
@@ -13,8 +14,8 @@ use barnabas_wire::api::delete_share_group_offsets::{
 
 use super::{heartbeat, initialize, join_group, start, start_offsets, with_one_member};
 use crate::assignment::Partitions;
-use crate::fixture::{Fixture, GROUP, id};
-use crate::{GroupError, GroupOutput, InitialStates};
+use crate::fixture::{Fixture, GROUP, Topics, id};
+use crate::{GroupError, GroupOutput, InitialStates, SourceOffset};
 
 /// Alters offsets of `t`. Returns the partition errors and the state to initialize.
 fn alter(
@@ -125,4 +126,33 @@ fn removes_deleted_topics() {
     assert_eq!(output.records.len(), 1);
     fixture.collect_output(output);
     assert_eq!(fixture.coordinator.share_partitions(GROUP), Partitions::new());
+}
+
+#[test]
+fn rereads_restored_topic_only_if_it_read_the_deleted_one() {
+    for (source, sees_deletion, expected) in [("old", true, 0), ("old", false, 0), ("u", true, -1)]
+    {
+        let mut fixture = start();
+        let restored = Some((id(source), 100));
+        let cluster = Arc::new(Topics { version: 2, topics: vec![("t", 2)], restored });
+        let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
+        let (core, topic_id) = (&mut fixture.coordinator, id("old"));
+        core.set_cluster(cluster.clone());
+        let read = SourceOffset { topic: "t", topic_id, partition: 0, offset: 5, metadata: "" };
+        core.sync_share_offsets(GROUP, None, &[read], now_ms, &mut output).unwrap();
+        let (read, none) = ([(topic_id, [0].into())].into(), Partitions::new());
+        core.complete_share_initialization(GROUP, &read, &none, now_ms, &mut output).unwrap();
+        if sees_deletion {
+            let topics = [(topic_id, "t".to_owned())].into();
+            core.topics_deleted(&topics, now_ms, &mut output);
+            core.share_topics_deleted(&topics, now_ms, &mut output);
+        }
+        fixture.collect_output(output);
+        fixture.advance(30 * 86_400_000);
+
+        fixture.coordinator = fixture.replayed();
+        fixture.coordinator.set_cluster(cluster);
+        let initial = join_group(&mut fixture, "b").uninitialized;
+        assert_eq!(initial.start_offsets[&id("t")], [(0, expected), (1, expected)].into());
+    }
 }
