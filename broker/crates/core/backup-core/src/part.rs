@@ -57,6 +57,10 @@ pub struct Positions {
     /// more topics early, but none that the coordinator waits for late.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub exact: BTreeSet<String>,
+    /// The topics that match a text, but hold data: Kafka Connect requires compaction of its
+    /// offset topics. A broker that ignores this field copies them early, too.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub uncompacted: BTreeSet<String>,
     /// The number of the catalog's parts when all positions were copied.
     pub parts: Option<usize>,
 }
@@ -65,19 +69,35 @@ impl Positions {
     /// The cluster-wide config with the exact names of offset topics.
     pub const CONFIG: &str = "barnabas.backup.connect.offset.topics";
 
-    /// Selects the topics whose names contain one of `texts`, and those in [`Self::CONFIG`].
-    pub fn select(&mut self, texts: &[String], image: &Image) {
+    /// Selects the compacted topics whose names contain one of `texts`, and those in
+    /// [`Self::CONFIG`].
+    pub fn select(&mut self, texts: &[String], image: &Image, is_compacted: impl Fn(&str) -> bool) {
         let listed = image.configs.value(&ConfigResource::default_broker(), Self::CONFIG);
         self.exact = listed.unwrap_or_default().split(',').map(|it| it.trim().to_owned()).collect();
         self.exact.retain(|name| !name.is_empty() && !texts.contains(name));
         self.names = texts.iter().chain(&self.exact).cloned().collect();
+        let topics = image.topics.iter().map(|it| &*it.name);
+        let matching = topics.filter(|name| texts.iter().any(|text| name.contains(text)));
+        self.uncompacted = matching.filter(|it| !is_compacted(it)).map(str::to_owned).collect();
+        self.parts = None;
+    }
+
+    /// Ends the step when the catalog has this many `parts`. Removes the texts that also match a
+    /// data topic, which a coordinator of 0.5.0 would otherwise leave out of the generation.
+    pub fn finish(&mut self, parts: usize, image: &Image) {
+        let topics = image.topics.iter().map(|it| &*it.name);
+        let topics = topics.filter(|it| Phase::of(it) == Some(Phase::Data));
+        let (positions, data): (Vec<_>, Vec<_>) = topics.partition(|it| self.includes(it));
+        self.exact.extend(positions.into_iter().map(str::to_owned));
+        self.names.retain(|text| data.iter().all(|it| !it.contains(text)));
+        self.parts = Some(parts);
     }
 
     /// Whether `topic` has positions.
     pub fn includes(&self, topic: &str) -> bool {
         let is_part = |text: &String| topic.contains(text) && !self.exact.contains(text);
-        Phase::of(topic) == Some(Phase::Data)
-            && (self.exact.contains(topic) || self.names.iter().any(is_part))
+        let matches = || self.names.iter().any(is_part) && !self.uncompacted.contains(topic);
+        Phase::of(topic) == Some(Phase::Data) && (self.exact.contains(topic) || matches())
     }
 
     /// Whether the positions are being copied.

@@ -164,13 +164,17 @@ impl Progress {
         }
         catalog.parts.extend(self.parts.iter().cloned());
         if self.positions.are_running() {
-            catalog.positions.parts = Some(catalog.parts.len());
+            catalog.positions.finish(catalog.parts.len(), &latest);
         } else if let Some(phase) = self.running.phase.next() {
             if phase == Phase::Data {
                 let positions = &mut catalog.positions;
-                positions.select(&backups.settings.position_topics, &latest);
-                let exist = self.image.topics.iter().any(|topic| positions.includes(&topic.name));
-                positions.parts = (!exist).then_some(catalog.parts.len());
+                let config = metadata.static_config().with_image(backups.node_id, &latest);
+                let is_compacted =
+                    |topic: &str| config.topic_of(&latest, topic).cleanup_policy.compact;
+                positions.select(&backups.settings.position_topics, &latest, is_compacted);
+                if !self.image.topics.iter().any(|topic| positions.includes(&topic.name)) {
+                    positions.finish(catalog.parts.len(), &latest);
+                }
             }
             catalog.running = Some(Running { phase, ..self.running });
         } else {

@@ -164,11 +164,25 @@ fn copies_listed_offset_topics_first_by_their_exact_names() {
     };
     let image = Image::from_records(&[listed.into()], Provenance::default()).unwrap();
     let mut positions = Positions::default();
-    positions.select(&["offset".to_owned()], &image);
+    positions.select(&["offset".to_owned()], &image, |_| true);
     let topics = ["cdc", "pg-state", "a-offsets", "cdc.orders"];
     assert_eq!(topics.map(|it| positions.is_due(Phase::Data, it)), [true, true, true, false]);
     // The field that every release reads.
     assert_eq!(positions.names, ["offset", "cdc", "pg-state"]);
+}
+
+#[test]
+fn takes_only_compacted_topics_for_positions() {
+    for is_compacted in [true, false] {
+        let mut positions = Positions::default();
+        positions.select(&["order".to_owned()], &image(), |_| is_compacted);
+        assert_eq!(positions.includes("orders"), is_compacted);
+        positions.finish(1, &image());
+        let previous_release = Positions { names: positions.names.clone(), ..Positions::default() };
+        for it in [positions, previous_release] {
+            assert_eq!(it.includes("orders"), is_compacted);
+        }
+    }
 }
 
 #[test]

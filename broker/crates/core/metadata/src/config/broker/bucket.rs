@@ -73,8 +73,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.backup.position.topics",
         ConfigType::List,
         "offset,.checkpoints.internal",
-        "Parts of the names of the topics that hold the positions of source connectors, which a \
-         backup copies before other topics. Not a config of Apache Kafka.",
+        "Parts of the names of the compacted topics that hold the positions of source connectors, \
+         which a backup copies before other topics. Not a config of Apache Kafka.",
     )
     .internal(),
     null(
