@@ -12,6 +12,8 @@ use crate::kubernetes::items;
 pub(crate) const SUGGESTION: &str = "to copy the topics and groups with their offsets, add --link, \
      which also prints a KafkaClusterLink. A KafkaMirror gives records new offsets";
 
+const OFFSET_REPLICAS: &str = "offsets.topic.replication.factor";
+
 impl Conversion {
     /// `namespace` replaces that of `kafka` in the source's address.
     pub(crate) fn add_link(&mut self, kafka: &Object, namespace: Option<&str>) {
@@ -20,7 +22,9 @@ impl Conversion {
         let default = cluster["spec"]["config"][REPLICAS].as_i64();
         let topics = self.resources.iter().filter(|it| it["kind"] == "KafkaTopic");
         let topics = topics.map(|it| &it["spec"]).filter(|it| it["clusterRef"]["name"] == name);
-        let highest = topics.filter_map(|it| it["replicas"].as_i64()).max();
+        // Stands in for the topics that have no KafkaTopic.
+        let internal = cluster["spec"]["config"][OFFSET_REPLICAS].as_i64().unwrap_or(3);
+        let highest = topics.filter_map(|it| it["replicas"].as_i64()).chain([internal]).max();
         let (source, mut notes) = match source(kafka, namespace.unwrap_or(&kafka.namespace)) {
             Ok(found) => found,
             Err(reason) => {
@@ -40,8 +44,8 @@ impl Conversion {
         // All copies get one replication factor, and none may be less durable than its source.
         if highest > default {
             spec["replicationFactor"] = json!(highest);
-            let text = "`replicationFactor` is the highest of the KafkaTopics, and applies to all \
-                        copies: check that the volumes have room";
+            let text = "`replicationFactor` is the highest of the KafkaTopics and the offsets \
+                        topic, and applies to all copies: check that the volumes have room";
             notes.push(text.to_owned());
         }
         self.add("KafkaClusterLink", &name, &spec);
@@ -92,7 +96,8 @@ fn source(kafka: &Object, namespace: &str) -> Result<(Value, Vec<String>), &'sta
     if let Some(kind) = login["type"].as_str() {
         notes.push(format!(
             "in Strimzi, create the {kind} KafkaUser {user} with Read and DescribeConfigs on the \
-             topics and Describe on the groups, and copy its Secret to the new namespace"
+             topics and Describe on the groups and the cluster, and copy its Secret to the new \
+             namespace"
         ));
     }
     if listener["networkPolicyPeers"].is_array() {
@@ -121,6 +126,11 @@ mod tests {
         let kafka = Object::read(json!({"metadata": {"name": "shop"}, "spec": spec}));
         let mut conversion = Conversion::default();
         conversion.add("KafkaCluster", "shop", &json!({"config": {REPLICAS: 1}}));
+        conversion.add_link(&kafka, Some("old"));
+        assert_eq!(conversion.resources[1]["spec"]["replicationFactor"], 3);
+        let mut conversion = Conversion::default();
+        let config = json!({REPLICAS: 1, OFFSET_REPLICAS: 1});
+        conversion.add("KafkaCluster", "shop", &json!({"config": config}));
         conversion.add_link(&kafka, None);
         assert!(conversion.failures[0].to_string().contains("--source-namespace"));
         let topic = json!({"clusterRef": {"name": "shop"}, "replicas": 2});
