@@ -33,7 +33,7 @@ pub(crate) use admin::{
     Admin, ConfigChange, Configs, Metadata, NewTopic, ResultsByName, TopicState,
 };
 pub(crate) use cluster::{Broker, Quorum};
-pub(crate) use copies::{Copies, Differences, MirrorTarget, PartitionCounts};
+pub(crate) use copies::{Copies, Differences, MirrorTarget, PartitionCounts, is_renamed};
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
 pub(crate) use defaults::HOLD_LISTENERS;
 pub(crate) use error::{ApiError, Error};

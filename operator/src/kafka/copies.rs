@@ -110,7 +110,8 @@ impl MirrorTarget {
             let found = topics.get(name);
             if !(self.may_compare)(name) {
                 // The workers' ACLs reject the topic, or MirrorMaker renames it.
-                copies.prepared.insert(name.clone());
+                let is_ready = !is_renamed(name) || !self.repairs || started.contains(name);
+                copies.admit(name, is_ready, "MirrorMaker would rename it");
                 continue;
             }
             let topic = found.and_then(|it| it.as_ref().ok());
@@ -233,6 +234,11 @@ impl MirrorTarget {
         }
         Ok(())
     }
+}
+
+/// Whether MirrorMaker takes a topic for its own heartbeats, and copies it under another name.
+pub(crate) fn is_renamed(topic: &str) -> bool {
+    topic.ends_with("heartbeats")
 }
 
 impl Copies {

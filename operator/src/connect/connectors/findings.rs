@@ -119,7 +119,8 @@ pub(super) fn stall(
     let withheld = copies.and_then(|it| summary(&it.withheld)).map(|topics| {
         format!(
             "the mirror does not copy {topics}: declare KafkaTopics with at least the source's \
-             retention, or set the annotation {ACCEPT}=ConfigsNotCopied to copy them as they are"
+             retention, exclude the topics, or set the annotation {ACCEPT}=ConfigsNotCopied to \
+             copy them as they are"
         )
     });
     let differing = match sample.and_then(|it| it.copies.as_ref()) {

@@ -18,7 +18,7 @@ use crate::connect::registry::is_registry;
 use crate::connect::runtime::{Runtime, mirror_alias_prefix};
 use crate::connect::topics::InternalTopic;
 use crate::java::escape_jaas;
-use crate::kafka::{Admin, MirrorTarget, SourceLag};
+use crate::kafka::{Admin, MirrorTarget, SourceLag, is_renamed};
 use crate::key::ClusterKey;
 use crate::reason::Reason;
 use crate::tenant::PrefixScope;
@@ -126,9 +126,8 @@ pub(super) fn target(
     MirrorTarget {
         admin,
         filter,
-        // MirrorMaker renames heartbeat topics.
         may_compare: Box::new(move |name: &str| {
-            !name.ends_with("heartbeats") && scope.allows(|grant| grant.allows_topic(name))
+            !is_renamed(name) && scope.allows(|grant| grant.allows_topic(name))
         }),
         may_create: Box::new(move |name: &str| {
             creates && access.as_ref().is_none_or(|topics| matches_any(topics, name))

@@ -214,3 +214,13 @@ fn unchecked_copy_keeps_at_least_as_much_as_source() {
         assert_eq!(added, configs(expected), "{source}");
     }
 }
+
+#[tokio::test]
+async fn withholds_topic_that_would_be_renamed_unless_started_or_accepted() {
+    for (started, repairs, withheld) in [("", true, 1), ("a.heartbeats", true, 0), ("", false, 0)] {
+        let may_compare = Box::new(|name: &str| !is_renamed(name));
+        let target = MirrorTarget { may_compare, repairs, ..Topics::default().target() };
+        let copies = reconcile(&target, None, ["a.heartbeats", started, ""]).await;
+        assert_eq!((copies.withheld.count, copies.prepared.len()), (withheld, 1 - withheld));
+    }
+}

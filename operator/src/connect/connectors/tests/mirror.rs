@@ -170,6 +170,12 @@ async fn starts_without_measurement_only_if_accepted_and_with_prepared_topics() 
             assert_eq!(world.resolved("old_source", "topics"), expected);
         }
         assert_eq!(world.worker.state().connectors["old_discovery"].starts, 1);
+
+        let copies = Copies { ids: [("shop.a".into(), "1".into())].into(), ..prepared("shop.a") };
+        let found = Found { lag: None, unmeasured: Some(copies) };
+        world.operator.set_sample("old_source", found, world.now);
+        world.run(40).await;
+        assert_eq!(stored(&world)["status"]["targetTopicIds"]["shop.a"], "1");
     }
 }
 
