@@ -62,7 +62,8 @@ prints readers tool consumer-groups --list
 prints '*readers*auto*' tool consumer-groups --describe --all-groups
 prints '*#PARTITIONS' tool consumer-groups --describe --group readers --members
 prints '*#MEMBERS*Empty* 0' tool consumer-groups --describe --group readers --state --timeout 9000
-prints "*('readers') was successful." tool consumer-groups --delete --group readers
+prints "Deletion of requested consumer groups ('readers') was successful." \
+  tool consumer-groups --delete --group readers
 prints '' tool consumer-groups --list
 prints auto tool topics --list --exclude-internal
 prints auto:0:2 tool get-offsets --topic auto

@@ -25,7 +25,8 @@ public class RoundTrip {
             try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
                 producer.initTransactions();
                 producer.beginTransaction();
-                producer.send(new ProducerRecord<>("greetings", "hello")).get();
+                producer.send(new ProducerRecord<>("greetings", "hello"));
+                producer.flush();
                 producer.commitTransaction();
             }
             var deserializer = new StringDeserializer();
