@@ -1,6 +1,7 @@
 //! Producer state of a log: checks, transactions, snapshots.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 use barnabas_records::{BatchHeader, ControlType, EndTxnMarker, Records};
@@ -287,10 +288,10 @@ impl Log {
         };
         let path = self.partition_dir().path(&file_name(end, Suffix::Snapshot));
         write_atomically(self.partition_dir().disk(), &path, &content, false)?;
-        let has_older = writer.snapshot.replace(end).is_some();
+        let previous = writer.snapshot.replace(end);
         writer.snapshot_written = self.partition_dir().volume().now();
         writer.snapshots_taken += 1;
-        if has_older { self.prune_snapshots(end) } else { Ok(()) }
+        self.prune_snapshots(writer, previous)
     }
 
     /// Syncs the newest snapshot before a flush moves the recovery point past it. Does not block
@@ -333,16 +334,14 @@ impl Log {
         self.partition_dir().disk().open(&path, OpenMode::Write)?.sync()
     }
 
-    /// Keeps the snapshots at segment bases and the newest.
-    fn prune_snapshots(&self, newest: i64) -> Result<(), DiskError> {
+    /// Calls [`prune_snapshots`] for the current segments.
+    pub(super) fn prune_snapshots(
+        &self,
+        writer: &Writer,
+        offsets: impl IntoIterator<Item = i64>,
+    ) -> Result<(), DiskError> {
         let view = self.view.lock().unpoisoned().clone();
-        for offset in list_snapshots(&self.partition_dir())? {
-            let at_base = view.segments.iter().any(|segment| segment.base() == offset);
-            if !at_base && offset != newest {
-                remove_snapshot(&self.partition_dir(), offset)?;
-            }
-        }
-        Ok(())
+        prune_snapshots(&self.partition_dir(), &view.segments, writer.snapshot, offsets)
     }
 
     /// Removes snapshots above a new log end.
@@ -366,6 +365,19 @@ impl Log {
         writer.snapshot = newest;
         Ok(())
     }
+}
+
+/// Removes the snapshots at `offsets`, except the newest and those at segment bases, which
+/// truncations and uploads need.
+pub(super) fn prune_snapshots(
+    partition_dir: &PartitionDir,
+    segments: &[Arc<Segment>],
+    newest: Option<i64>,
+    offsets: impl IntoIterator<Item = i64>,
+) -> Result<(), DiskError> {
+    let is_base = |offset: &i64| segments.binary_search_by_key(offset, |it| it.base()).is_ok();
+    let mut unused = offsets.into_iter().filter(|it| Some(*it) != newest && !is_base(it));
+    unused.try_for_each(|offset| remove_snapshot(partition_dir, offset))
 }
 
 /// Offsets of the snapshots in a directory, ascending.

@@ -7,7 +7,7 @@ use barnabas_bugs::{Bug, is_seeded};
 
 use super::files::{FoundFiles, FoundSegment};
 use super::offset_marker::ABSENT;
-use super::producers::{load_snapshot, remove_snapshot};
+use super::producers::{load_snapshot, prune_snapshots, remove_snapshot};
 use super::remote_file::ensure_snapshot;
 use super::replay::replay;
 use super::{LogError, OpenOptions};
@@ -210,12 +210,11 @@ impl<'a> Recovery<'a> {
                     self.required_end(),
                     self.options.journaled.map_or(0, |bounds| bounds.end),
                     &self.options.config,
-                    &mut |_, placed| {
-                        let epoch = placed.header.partition_leader_epoch;
+                    &mut |header| {
+                        let epoch = header.partition_leader_epoch;
                         if epochs.latest().is_none_or(|latest| epoch > latest.epoch) {
-                            dirty |= epochs.assign(epoch, placed.header.base_offset);
+                            dirty |= epochs.assign(epoch, header.base_offset);
                         }
-                        Ok(())
                     },
                 )
                 .map_err(|error| LogError::from_recovery(segment.path(), error))?;
@@ -350,6 +349,8 @@ impl<'a> Recovery<'a> {
             }
             remove_snapshot(self.partition_dir, offset)?;
         }
+        let older = std::mem::take(&mut self.snapshots);
+        prune_snapshots(self.partition_dir, &self.segments, newest, older)?;
         producers.truncate_head(start);
         if is_seeded(Bug::ForgetProducers) {
             return Ok((Producers::starting_at(end), newest));

@@ -133,11 +133,13 @@ impl Log {
             Arc::new(Segment::open(Arc::clone(&staged.partition_dir), base, size, created_ms));
         Arc::make_mut(&mut self.view.lock().unpoisoned().segments)
             .splice(first..first + old.len(), [cleaned]);
+        let pruned = self.prune_snapshots(&writer, old.iter().map(|segment| segment.base()));
         drop(writer);
         self.partition_dir().sync().inspect_err(|_| self.fail())?;
         if is_repair {
             self.unlist_replaced(&mut listing, offsets)?;
         }
+        pruned?;
         Ok(true)
     }
 

@@ -10,6 +10,7 @@ mod clean_crash;
 mod cleaning;
 mod closing;
 mod convert;
+mod costs;
 mod crash;
 mod crossing;
 mod damage;

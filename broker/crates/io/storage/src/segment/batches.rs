@@ -8,7 +8,7 @@ use std::sync::Arc;
 use barnabas_records::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
-use super::{Boundary, Damage, OUT_OF_ORDER, PositionedBatch, Segment, WalkError, check_crc};
+use super::{Boundary, Damage, OUT_OF_ORDER, PositionedBatch, Segment, Walk, WalkError};
 use crate::disk::{DeviceReads, DiskError, DiskFile, ReadMode, read_salvaging};
 use crate::epoch::EpochCache;
 
@@ -104,7 +104,8 @@ impl StoredBatches {
             return Err(invalid(BatchError::Truncated));
         }
         if header.size() > TRUSTED_BYTES_MAX {
-            check_crc(self.span.file.as_ref(), &placed).map_err(|error| match error {
+            let mut walk = Walk::new(self.span.file.as_ref(), position, placed.end());
+            walk.check_crc(&placed).map_err(|error| match error {
                 WalkError::Disk(error) if error.is_unreadable() => invalid(UNREADABLE),
                 error => error,
             })?;

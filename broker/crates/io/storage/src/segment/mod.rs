@@ -33,7 +33,7 @@ use self::integrity::Integrity;
 pub use self::range::FileRange;
 pub(crate) use self::recover::RecoverError;
 pub(crate) use self::time::TimestampMatch;
-pub(crate) use self::walk::{PositionedBatch, Walk, WalkError, check_crc};
+pub(crate) use self::walk::{PositionedBatch, Walk, WalkError};
 use crate::disk::{
     DiskError, DiskFile, DueSync, FileLease, FileSlot, OpenMode, PartitionDir, Unsynced,
 };

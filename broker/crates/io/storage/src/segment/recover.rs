@@ -3,14 +3,14 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
-use barnabas_records::BatchError;
+use barnabas_records::{BatchError, BatchHeader};
 
 use super::{
     MaxTimestamp, OUT_OF_ORDER, PositionedBatch, RecentBatches, Segment, SegmentState, Walk,
-    WalkError, check_crc,
+    WalkError,
 };
 use crate::config::LogConfig;
-use crate::disk::{DiskFile, FileLease, ReadMode};
+use crate::disk::{FileLease, ReadMode};
 use crate::index::{IndexError, TimeEntry};
 
 /// The result of recovering a segment.
@@ -21,10 +21,6 @@ pub(crate) struct Recovered {
     /// Bytes truncated.
     pub(crate) truncated: u64,
 }
-
-/// Called for every recovered batch, in order.
-pub(crate) type Visitor<'a> =
-    dyn FnMut(&dyn DiskFile, &PositionedBatch) -> Result<(), WalkError> + 'a;
 
 /// Why a segment cannot be recovered.
 #[derive(Debug, thiserror::Error)]
@@ -51,7 +47,7 @@ impl Segment {
         required_end: i64,
         durable_end: i64,
         config: &LogConfig,
-        visitor: &mut Visitor<'_>,
+        on_batch: &mut dyn FnMut(&BatchHeader),
     ) -> Result<Recovered, RecoverError> {
         let FileLease { file, handle } = self.opened().map_err(WalkError::from)?;
         let file_size = file.size().map_err(WalkError::from)?;
@@ -62,15 +58,17 @@ impl Segment {
         // Where the last batch was expected to start.
         let mut before = next;
         let mut is_evicted = false;
+        let mut walk = Walk::new(file.as_ref(), position, file_size);
         loop {
             if !is_evicted && next >= durable_end && position < file_size {
                 file.drop_cache(position).map_err(WalkError::from)?;
+                // What the walk has read ahead came from the page cache.
+                walk = Walk::new(file.as_ref(), position, file_size);
                 is_evicted = true;
             }
-            let step = self.check_next(file.as_ref(), position, next, recovery_point, config);
-            match step {
+            match self.check_next(&mut walk, next, recovery_point, config) {
                 Ok(Some(placed)) => {
-                    visitor(file.as_ref(), &placed)?;
+                    on_batch(&placed.header);
                     state.record(&self.partition_dir, &placed.header, position, index_interval);
                     position = placed.end();
                     before = next;
@@ -104,16 +102,15 @@ impl Segment {
 
     fn check_next(
         &self,
-        file: &dyn DiskFile,
-        position: u64,
+        walk: &mut Walk<'_>,
         next: i64,
         recovery_point: i64,
         config: &LogConfig,
     ) -> Result<Option<PositionedBatch>, WalkError> {
-        let Some(placed) = Walk::new(file, position, self.size()).next()? else {
+        let Some(placed) = walk.next()? else {
             return Ok(None);
         };
-        let header = &placed.header;
+        let PositionedBatch { position, header } = placed;
         let relative = header.last_offset().saturating_sub(self.base);
         // Releases up to 0.3.0 did not split an append at a large compaction gap. Such batches are
         // readable without index entries. Synced ones must end at or below the recovery point.
@@ -128,7 +125,7 @@ impl Segment {
         }
         // Also check the last batch below the recovery point, whose length locates the next batch.
         if header.next_offset() >= recovery_point {
-            check_crc(file, &placed)?;
+            walk.check_crc(&placed)?;
         }
         Ok(Some(placed))
     }

@@ -5,13 +5,13 @@ use barnabas_records::header::CRC_COVERED_FROM;
 use barnabas_records::{BatchError, BatchHeader, HEADER_LEN};
 
 use super::{Damage, Integrity};
-use crate::disk::{DiskError, DiskFile, ReadMode, read_full, read_full_with, read_salvaging};
+use crate::disk::{DiskError, DiskFile, ReadMode, read_full_with, read_salvaging};
 
 /// Read-ahead, bytes. Covers several small batches and wastes little on large ones.
 const READ_AHEAD: usize = 4096;
 
-/// Bytes held while a checksum is computed.
-const CRC_CHUNK: usize = 256 << 10;
+/// The read-ahead doubles up to this many bytes while a sequential walk skips little.
+const READ_AHEAD_MAX: usize = 256 << 10;
 
 /// Why the next batch cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -74,7 +74,7 @@ impl<'a> Walk<'a> {
         }
         let position = self.position;
         let invalid = |reason| WalkError::Invalid { position, reason };
-        let header = BatchHeader::parse(self.header_bytes()?).map_err(invalid)?;
+        let header = BatchHeader::parse(self.bytes_at(position, HEADER_LEN)?).map_err(invalid)?;
         if header.last_offset_delta < 0 || header.base_offset < 0 {
             return Err(invalid(BatchError::MalformedRecord("negative offset")));
         }
@@ -95,23 +95,57 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn header_bytes(&mut self) -> Result<&[u8], DiskError> {
-        let window_end = self.window_at + self.window.len() as u64;
-        let needed = (self.position + HEADER_LEN as u64).min(self.end);
-        if self.position < self.window_at || needed > window_end {
-            let len = usize::try_from(self.end - self.position).unwrap_or(READ_AHEAD);
-            self.window.resize(len.min(READ_AHEAD), 0);
-            let read = self.read_window()?;
-            self.window.truncate(read);
-            self.window_at = self.position;
+    /// Compares a batch's checksum with its content.
+    pub(crate) fn check_crc(&mut self, placed: &PositionedBatch) -> Result<(), WalkError> {
+        let mut position = placed.position + CRC_COVERED_FROM as u64;
+        let mut crc = Crc32c::default();
+        while position < placed.end() {
+            let left = usize::try_from(placed.end() - position).unwrap_or(usize::MAX);
+            let bytes = self.bytes_at(position, 1)?;
+            let chunk = &bytes[..bytes.len().min(left)];
+            if chunk.is_empty() {
+                break;
+            }
+            crc.update(chunk);
+            position += chunk.len() as u64;
         }
-        let from = usize::try_from(self.position - self.window_at).unwrap_or(0);
-        let bytes = self.window.get(from..).unwrap_or_default();
-        Ok(&bytes[..bytes.len().min(HEADER_LEN)])
+        let (computed, stored) = (crc.value(), placed.header.crc);
+        if computed == stored {
+            return Ok(());
+        }
+        let reason = BatchError::Crc { computed, stored };
+        Err(WalkError::Invalid { position: placed.position, reason })
+    }
+
+    /// The buffered bytes from `position` on: at least `wanted`, unless the file or the walk ends.
+    fn bytes_at(&mut self, position: u64, wanted: usize) -> Result<&[u8], DiskError> {
+        let window_end = self.window_at + self.window.len() as u64;
+        if position < self.window_at || (position + wanted as u64).min(self.end) > window_end {
+            let is_dense = position < window_end + READ_AHEAD as u64;
+            let grows = is_dense && self.mode == ReadMode::Sequential;
+            let len = if grows { 2 * self.window.len() } else { 0 };
+            match self.fill(position, len.clamp(READ_AHEAD, READ_AHEAD_MAX)) {
+                // The walk may end at a torn batch before it reaches the bad sector.
+                Err(error) if error.is_unreadable() && len > READ_AHEAD => {
+                    self.fill(position, READ_AHEAD)?;
+                }
+                filled => filled?,
+            }
+        }
+        let from = usize::try_from(position - self.window_at).unwrap_or(0);
+        Ok(self.window.get(from..).unwrap_or_default())
+    }
+
+    fn fill(&mut self, position: u64, len: usize) -> Result<(), DiskError> {
+        self.window.resize(usize::try_from(self.end - position).map_or(len, |it| it.min(len)), 0);
+        self.window_at = position;
+        let read = self.read_window();
+        self.window.truncate(*read.as_ref().unwrap_or(&0));
+        read.map(drop)
     }
 
     fn read_window(&mut self) -> Result<usize, DiskError> {
-        let Self { file, position, mode, .. } = *self;
+        let Self { file, window_at: position, mode, .. } = *self;
         let Some(integrity) = self.integrity else {
             return read_full_with(mode, file, &mut self.window, position);
         };
@@ -123,27 +157,4 @@ impl<'a> Walk<'a> {
         }
         Ok(read?.0)
     }
-}
-
-/// Compares a batch's checksum with its content, reading it in chunks.
-pub(crate) fn check_crc(file: &dyn DiskFile, placed: &PositionedBatch) -> Result<(), WalkError> {
-    let mut position = placed.position + CRC_COVERED_FROM as u64;
-    let mut chunk = Vec::new();
-    let mut crc = Crc32c::default();
-    while position < placed.end() {
-        let left = usize::try_from(placed.end() - position).unwrap_or(CRC_CHUNK);
-        chunk.resize(left.min(CRC_CHUNK), 0);
-        let read = read_full(file, &mut chunk, position)?;
-        crc.update(&chunk[..read]);
-        position += read as u64;
-        if read < chunk.len() {
-            break;
-        }
-    }
-    let (computed, stored) = (crc.value(), placed.header.crc);
-    if computed == stored {
-        return Ok(());
-    }
-    let reason = BatchError::Crc { computed, stored };
-    Err(WalkError::Invalid { position: placed.position, reason })
 }
