@@ -23,31 +23,31 @@ pub enum FetchBound {
     LogEnd,
     /// A consumer: to the high watermark.
     HighWatermark,
+    /// A `read_committed` consumer behind an open transaction: no growth counts, and it must read
+    /// again when the last stable offset moves.
+    LastStable,
     /// A follower that serves consumers: reads to the log end, and also completes when the high
     /// watermark moves.
     Both,
 }
 
 impl FetchBound {
-    /// The offset at which this reader has caught up.
-    #[must_use]
-    pub fn offset(self, ends: &LogEnds) -> i64 {
-        if self == Self::HighWatermark { ends.high_watermark } else { ends.end_offset }
-    }
-
     /// What this reader gains between two states of a log.
     #[must_use]
     pub fn growth(self, before: &LogEnds, after: &LogEnds) -> Growth {
         let has_committed = after.high_watermark > before.high_watermark;
-        let bytes = |ends: &LogEnds| match self {
-            Self::HighWatermark => ends.bytes.high_watermark_bytes,
-            Self::LogEnd | Self::Both => ends.bytes.log_end_bytes,
+        let end = |ends: &LogEnds| match self {
+            Self::HighWatermark | Self::LastStable => {
+                (ends.high_watermark, ends.bytes.high_watermark_bytes)
+            }
+            Self::LogEnd | Self::Both => (ends.end_offset, ends.bytes.log_end_bytes),
         };
+        let ((from, from_bytes), (until, until_bytes)) = (end(before), end(after));
         if self == Self::Both && has_committed {
             Growth::Bytes(u64::MAX)
-        } else if self.offset(after) > self.offset(before) {
+        } else if self != Self::LastStable && until > from {
             // Records that were in the log when it was opened have no counted bytes.
-            Growth::Bytes(bytes(after).saturating_sub(bytes(before)).max(1))
+            Growth::Bytes(until_bytes.saturating_sub(from_bytes).max(1))
         } else if has_committed {
             Growth::HighWatermark
         } else {
@@ -109,6 +109,7 @@ mod tests {
     fn counts_bytes_up_to_bound() {
         for (bound, on_append, on_commit) in [
             (FetchBound::HighWatermark, Growth::None, Growth::Bytes(80)),
+            (FetchBound::LastStable, Growth::None, Growth::HighWatermark),
             (FetchBound::LogEnd, Growth::Bytes(160), Growth::HighWatermark),
             (FetchBound::Both, Growth::Bytes(160), Growth::Bytes(u64::MAX)),
         ] {

@@ -64,6 +64,8 @@ pub struct ReadResult {
     pub leader_epoch: LeaderEpoch,
     /// The baseline for [`Replica::watch`].
     pub(crate) ends: LogEnds,
+    /// Whether an open transaction hides records from the reader.
+    pub(crate) awaits_marker: bool,
     /// The preferred read replica (KIP-392). If set, there are no records.
     pub preferred: Option<NodeId>,
     /// The log's truncation count before the lookup.
@@ -125,6 +127,7 @@ impl Replica {
             return Ok((read, None));
         }
         let committed = params.kind == ReadKind::Committed;
+        read.awaits_marker = committed && bounds.last_stable < bounds.ends.high_watermark;
         let upper = match params.kind {
             ReadKind::Committed => bounds.last_stable,
             ReadKind::Uncommitted if is_seeded(Bug::ReadUncommitted) => bounds.ends.end_offset,
@@ -164,6 +167,7 @@ impl Replica {
             end_offset: bounds.ends.end_offset,
             leader_epoch: bounds.leader_epoch,
             ends: bounds.ends,
+            awaits_marker: false,
             preferred: None,
             truncations: 0,
         }

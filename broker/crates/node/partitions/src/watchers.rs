@@ -26,7 +26,7 @@ const RELAY_MAX_BYTES: u64 = 32 << 10;
 pub struct Interest {
     /// What the partition reports.
     pub position: SessionPosition,
-    /// How far the reader may read.
+    /// How far the reader may read, unless its read has stopped at an open transaction.
     pub bound: FetchBound,
     /// Whether only the leader may serve the reader.
     pub leader_only: bool,
@@ -210,8 +210,12 @@ impl<'a> CoreMut<'a> {
         let after = partition.ends();
         let before = std::mem::replace(&mut self.published, after);
         let has_committed = after.high_watermark > before.high_watermark;
+        let mut has_released = false;
         if has_committed {
+            let is_awaited = watchers.iter().any(|it| it.bound == FetchBound::LastStable);
+            let unstable = is_awaited.then(|| self.log.first_unstable_offset());
             self.log.set_high_watermark(after.high_watermark);
+            has_released = unstable.is_some_and(|it| it != self.log.first_unstable_offset());
             self.produces.settle_produces(|epoch, required| partition.ack(epoch, required));
         }
         let ends_watches = std::mem::take(&mut self.ends_watches)
@@ -222,7 +226,9 @@ impl<'a> CoreMut<'a> {
         }
         self.wake_ups.are_relayed = !has_committed && after.bytes.unreplicated() <= RELAY_MAX_BYTES;
         watchers.retain_mut(|watcher| {
-            let growth = (!ends_watches).then(|| watcher.bound.growth(&before, &after));
+            let must_read =
+                ends_watches || (has_released && watcher.bound == FetchBound::LastStable);
+            let growth = (!must_read).then(|| watcher.bound.growth(&before, &after));
             if !matches!(growth, Some(Growth::None | Growth::HighWatermark)) {
                 watcher.report_fetches(partition, before.end_offset);
             }

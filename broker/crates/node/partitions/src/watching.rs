@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use barnabas_replication::Partition;
+use barnabas_replication::{FetchBound, Partition};
 use barnabas_runtime::Unpoisoned;
 
 use crate::watchers::{Core, CoreMut, Interest};
@@ -14,14 +14,18 @@ impl Replica {
     /// the partition is idle: reading it again would change nothing until that report.
     pub fn watch(&self, watch: &Watch, interest: Interest, read: &ReadResult) -> bool {
         let Interest { bound, leader_only, idle_offset, follower, .. } = interest;
+        // An idle watch outlives its request, and the next one may have another isolation level.
+        let awaits_marker = read.awaits_marker && idle_offset.is_none();
+        let bound = if awaits_marker { FetchBound::LastStable } else { bound };
         let mut state = self.core.lock().unpoisoned();
         let core = &state.partition;
         let can_serve = self.can_serve(core, leader_only);
         let is_idle = can_serve
             && idle_offset.is_some_and(|offset| core.is_idle_for(follower, offset))
             && self.is_unchanged_since(core, read);
-        let growth = can_serve.then(|| bound.growth(&read.ends, &core.ends()));
-        let wake_ups = state.watch(watch, interest, is_idle, growth);
+        let is_released = awaits_marker && self.has_released(core, read);
+        let growth = (can_serve && !is_released).then(|| bound.growth(&read.ends, &core.ends()));
+        let wake_ups = state.watch(watch, Interest { bound, ..interest }, is_idle, growth);
         drop((state, wake_ups));
         is_idle
     }
@@ -42,6 +46,12 @@ impl Replica {
             && core.ends() == read.ends
             && core.removal_bound() == read.removal_bound
             && self.log.start_offset() == read.log_start_offset
+            && !self.has_released(core, read)
+    }
+
+    /// Whether the transaction at which `read` stopped no longer holds the last stable offset.
+    fn has_released(&self, core: &Partition, read: &ReadResult) -> bool {
+        read.awaits_marker && self.bounds(core).last_stable != read.last_stable_offset
     }
 
     pub(super) fn core(&self) -> Core<'_> {

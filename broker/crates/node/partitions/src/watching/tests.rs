@@ -1,11 +1,12 @@
-use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch, ProducerFields};
 use barnabas_replication::{FetchBound, NodeId, SessionPosition, SessionWatch};
+use barnabas_storage::Origin;
 use futures::poll;
 use tokio::sync::oneshot::error::TryRecvError;
 
 use super::*;
 use crate::fixture::{self, KEY};
-use crate::{Alarm, Partitions, Produced};
+use crate::{Alarm, AppendSource, Partitions, Produced, ReadKind, ReadParams};
 
 const FOLLOWER: Interest = Interest { bound: FetchBound::LogEnd, ..Interest::COMMITTED };
 const IDLE_CONSUMER: Interest = Interest { idle_offset: Some(0), ..Interest::COMMITTED };
@@ -89,6 +90,51 @@ async fn sums_bytes_from_before_and_during_wait() {
     assert!(!has_rung(&mut alarm) && !watch.is_filled());
     append(&one);
     assert!(has_rung(&mut alarm) && watch.is_filled());
+}
+
+#[tokio::test]
+async fn only_the_marker_of_the_first_transaction_wakes_the_reader_behind_it() {
+    let (partitions, replica) = fixture::leader(&[1]).await;
+    let write = |batch: EncodedBatch| {
+        let source =
+            AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
+        let clock = partitions.clock().as_ref();
+        replica.append(&[batch], source, clock, &partitions.waiters).unwrap();
+        replica.sync(clock).unwrap();
+    };
+    for id in [1, 2] {
+        let producer = ProducerFields { id, epoch: 0, base_sequence: 0 };
+        let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
+        let mut builder = BatchBuilder::new(options);
+        builder.append(0, None, None);
+        write(builder.build());
+    }
+    let params = ReadParams {
+        offset: 0,
+        max_bytes: 1 << 20,
+        min_one: true,
+        kind: ReadKind::Committed,
+        leader_only: true,
+        current_leader_epoch: -1,
+        last_fetched_epoch: -1,
+    };
+    let blocked = replica.read(&params).unwrap();
+    let wait = |missing_bytes| {
+        let watch = Watch::default();
+        let alarm = watch.arm(missing_bytes);
+        replica.watch(&watch, Interest::COMMITTED, &blocked);
+        (watch, alarm)
+    };
+    let mut waits = [wait(1), wait(10_000)];
+    let mut open = replica.log.open_transactions();
+    open.sort_by_key(|it| it.first_offset);
+    append(&partitions);
+    write(open[1].abort_marker(0));
+    assert!(!waits.iter_mut().any(|(_, alarm)| has_rung(alarm)));
+    write(open[0].abort_marker(0));
+    assert!(waits.iter_mut().all(|(watch, alarm)| has_rung(alarm) && !watch.is_filled()));
+    assert!(has_rung(&mut wait(10_000).1), "the marker came between the read and the watch");
+    assert_eq!(replica.read(&params).unwrap().last_stable_offset, 5);
 }
 
 #[tokio::test]

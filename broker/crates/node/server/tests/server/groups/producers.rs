@@ -5,7 +5,7 @@ use std::time::Duration;
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_net::ListenerRole;
-use barnabas_records::{BatchOptions, ProducerFields};
+use barnabas_records::{BatchOptions, Batches, ProducerFields};
 use barnabas_registry_api::Settings;
 use barnabas_server::http_api::HttpListeners;
 use barnabas_transactions::Producer;
@@ -15,6 +15,7 @@ use barnabas_wire::api::add_partitions_to_txn::{
 };
 use barnabas_wire::api::describe_transactions::DescribeTransactionsRequest;
 use barnabas_wire::api::end_txn::EndTxnRequest;
+use barnabas_wire::api::fetch::FetchRequest;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 use barnabas_wire::api::list_offsets::ListOffsetsRequest;
 use barnabas_wire::api::list_transactions::ListTransactionsRequest;
@@ -22,12 +23,12 @@ use barnabas_wire::api::produce::ProduceRequest;
 use barnabas_wire::api::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use barnabas_wire::{ErrorCode, Uuid};
+use barnabas_wire::{ErrorCode, Records, Uuid};
 use futures::future::join_all;
 
 use super::broker::{self, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, fetch_response, wait_until_loaded};
-use crate::support::{Broker, SOON, poll, records, requests};
+use crate::support::{Broker, SOON, poll, records, requests, until};
 
 const ID: &str = "payments";
 pub(super) const COMMIT: bool = true;
@@ -232,6 +233,36 @@ async fn appends_pipelined_batches_in_order() {
         assert_eq!(next, Producer { epoch: producer.epoch + 1, ..producer });
         assert_eq!(stable(&broker).await, before + 6, "with the marker");
         producer = next;
+    }
+}
+
+#[tokio::test]
+async fn end_of_transaction_completes_fetch_that_lacks_its_bytes() {
+    for committed in [COMMIT, ABORT] {
+        let broker = start().await;
+        let producer = init(&broker).await;
+        for sequence in 0..5 {
+            assert_eq!(produce(&broker, V2, producer, sequence).await, ErrorCode::NONE);
+        }
+        // More bytes than the marker has, and fewer than the records.
+        let request = FetchRequest {
+            isolation_level: 1,
+            min_bytes: 300,
+            max_wait_ms: i32::MAX,
+            ..requests::fetch(TOPIC, TOPIC_ID, &[(0, 0)])
+        };
+        let consumer = broker.local("PLAINTEXT", ListenerRole::Broker);
+        let fetch = tokio::time::timeout(SOON, consumer.call(13, &request));
+        let (response, ()) = tokio::join!(fetch, async {
+            let waiters = &broker.node.replicas.partitions.waiters;
+            until("a delayed fetch", async || waiters.len().0 == 1).await;
+            end_transaction(&broker, producer, committed).await;
+        });
+        let found = response.unwrap().responses.remove(0).partitions.remove(0);
+        let Some(Records::Inline(records)) = found.records else { panic!("no records") };
+        let offsets = Batches::new(records).map(|batch| batch.unwrap().header.base_offset);
+        assert_eq!((Vec::from_iter(offsets), found.last_stable_offset), (Vec::from_iter(0..6), 6));
+        assert_eq!(found.aborted_transactions.unwrap_or_default().len(), usize::from(!committed));
     }
 }
 
