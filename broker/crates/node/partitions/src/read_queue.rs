@@ -28,6 +28,8 @@ pub struct ReadQueue {
 
 enum Waiter {
     Turn(oneshot::Sender<ReadPermit>),
+    /// A turn that ends as it starts.
+    Signal(oneshot::Sender<()>),
     /// Starts and ends without its caller, whose task may be blocked in a stalled write.
     Read(Box<dyn FnOnce() + Send>),
 }
@@ -103,7 +105,9 @@ impl ReadQueue {
         reader: &Reader,
         search: impl FnOnce() -> Result<T, PartitionError> + Send + 'static,
     ) -> Result<T, PartitionError> {
-        self.run(reader, 0, || Ok(())).await?;
+        let (signal, signalled) = oneshot::channel();
+        self.push(reader, 0, Waiter::Signal(signal))?;
+        signalled.await.map_err(|_| PartitionError::ReadQueueFull)?;
         let (result, done) = oneshot::channel();
         let threads = self.searches.clone();
         let _place = self.search_turns.request(reader.account(), 1, move |turn| {
@@ -132,16 +136,21 @@ impl ReadQueue {
         loop {
             let mut scheduler = self.scheduler.lock().unpoisoned();
             let Some((reader, waiter)) = scheduler.start_next() else { return };
-            if matches!(&waiter, Waiter::Turn(grant) if grant.is_closed()) {
-                scheduler.finish(&reader);
-                continue;
-            }
+            let permit = |reader| ReadPermit { queue: Arc::clone(self), reader };
             // An undelivered permit takes the lock when it is dropped.
-            drop(scheduler);
-            let permit = ReadPermit { queue: Arc::clone(self), reader };
             match waiter {
-                Waiter::Turn(grant) => drop(grant.send(permit)),
+                Waiter::Signal(signal) => {
+                    scheduler.finish(&reader);
+                    let _ = signal.send(());
+                }
+                Waiter::Turn(grant) if grant.is_closed() => scheduler.finish(&reader),
+                Waiter::Turn(grant) => {
+                    drop(scheduler);
+                    drop(grant.send(permit(reader)));
+                }
                 Waiter::Read(read) => {
+                    drop(scheduler);
+                    let permit = permit(reader);
                     // A rejected job is dropped, which its caller sees.
                     let _ = self.threads.submit(move || {
                         read();
@@ -188,6 +197,25 @@ mod tests {
             let permits: Vec<_> = (0..100).filter_map(admit).flatten().collect();
             assert_eq!(permits.len(), DEPTH);
         }
+    }
+
+    #[tokio::test]
+    async fn search_waits_for_its_turn_but_not_for_a_read_thread() {
+        let (queue, reader) = (ReadQueue::start().unwrap(), Reader::Background);
+        let stall = |_| {
+            let (release, released) = std::sync::mpsc::channel::<()>();
+            queue.threads.submit(move || while released.recv().is_ok() {}).unwrap();
+            release
+        };
+        let _releases: Vec<_> = (0..=DEPTH).map(stall).collect();
+        let busy: Vec<_> =
+            (0..DEPTH).filter_map(|_| queue.admit(&reader, 1).now_or_never()).collect();
+        let mut search = Box::pin(queue.search(&reader, || Ok(7)));
+        assert!((&mut search).now_or_never().is_none());
+        assert_eq!(queue.pending(), DEPTH + 1);
+        drop(busy);
+        assert_eq!(queue.pending(), 0, "the turn ends without a thread or a poll");
+        assert_eq!(search.await.unwrap(), 7);
     }
 
     #[tokio::test]
