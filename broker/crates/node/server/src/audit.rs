@@ -162,6 +162,11 @@ pub(crate) fn revoked(user: &str, connections: usize) {
     tracing::info!(principal = name(&format!("User:{user}")), connections, "revoked");
 }
 
+/// Logs that an idle transactional id was deleted to make room under a tenant's limit.
+pub(crate) fn expired(tenant: &str, transactional_id: &str, idle_ms: i64) {
+    tracing::info!(tenant, transactional_id = name(transactional_id), idle_ms, "expired");
+}
+
 /// Escapes and truncates a client-supplied name.
 pub(crate) fn name(text: &str) -> String {
     escaped(text, NAME_MAX)

@@ -34,6 +34,8 @@ struct Account {
     is_gap_stable: bool,
     /// Hashes of the ids admitted here that `used` may lack, each with its round.
     admitted: BTreeMap<u64, u64>,
+    /// Whether an id was rejected here since [`Ledger::take_rejection`].
+    has_rejected: bool,
     level: Level,
 }
 
@@ -147,6 +149,7 @@ impl Ledger {
             let account = self.account(tenant, meter);
             let used = account.used.unwrap_or(0).saturating_add(account.admitted.len() as u64);
             if used >= max && !account.admitted.contains_key(&hash) {
+                account.has_rejected = true;
                 return Err(LimitUsage { tenant: Arc::clone(tenant), limit, used, max });
             }
         }
@@ -155,6 +158,17 @@ impl Ledger {
             self.account(tenant, meter).admitted.insert(hash, round);
         }
         Ok(())
+    }
+
+    /// Whether [`Self::admit`] has rejected an id of the tenant since the last call.
+    pub fn take_rejection(&mut self, tenant: &Arc<str>, meter: Meter) -> bool {
+        std::mem::take(&mut self.account(tenant, meter).has_rejected)
+    }
+
+    /// Whether the last total has [`Meter::IdShortages`]. Each total counts once, so that an
+    /// absent controller does not repeat it.
+    pub fn take_id_shortage(&mut self, tenant: &Arc<str>) -> bool {
+        self.account(tenant, Meter::IdShortages).used.take().is_some_and(|brokers| brokers > 0)
     }
 
     fn account(&mut self, tenant: &Arc<str>, meter: Meter) -> &mut Account {

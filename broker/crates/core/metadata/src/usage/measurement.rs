@@ -23,16 +23,19 @@ pub enum Meter {
     Groups,
     /// Transactional ids that have not expired.
     TransactionalIds,
+    /// Brokers that have rejected a transactional id, and have no idle one to expire for it.
+    IdShortages,
 }
 
 impl Meter {
     /// All meters, in order.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::StoredBytes,
         Self::LocalBytes,
         Self::RemoteBytes,
         Self::Groups,
         Self::TransactionalIds,
+        Self::IdShortages,
     ];
 
     /// The limit on this quantity, if there can be one.
@@ -40,7 +43,7 @@ impl Meter {
     pub fn limit(self) -> Option<Limit> {
         match self {
             Self::StoredBytes => Some(Limit::StoredBytes),
-            Self::LocalBytes | Self::RemoteBytes => None,
+            Self::LocalBytes | Self::RemoteBytes | Self::IdShortages => None,
             Self::Groups => Some(Limit::Groups),
             Self::TransactionalIds => Some(Limit::TransactionalIds),
         }

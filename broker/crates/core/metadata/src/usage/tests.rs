@@ -192,3 +192,18 @@ fn merges_entries_of_brokers() {
     }
     assert_eq!(merged, of_broker(4));
 }
+
+#[test]
+fn id_shortage_reaches_other_brokers_once_per_total() {
+    let (mut cluster, shop) = (Cluster::new(Meter::TransactionalIds), Arc::from("shop"));
+    let mut measurement = cluster.ledgers[1].begin();
+    measurement.add_shared(Meter::IdShortages, Uuid::ZERO, [], [(&shop, 1)]);
+    cluster.ledgers[1].finish(measurement);
+    cluster.resend(1);
+    assert!(!cluster.ledgers[0].take_id_shortage(&shop));
+    cluster.resend(0);
+    assert_eq!([(); 2].map(|()| cluster.ledgers[0].take_id_shortage(&shop)), [true, false]);
+    cluster.heartbeat(1, [None, Some(40)]);
+    cluster.resend(0);
+    assert!(!cluster.ledgers[0].take_id_shortage(&shop));
+}

@@ -1,4 +1,4 @@
-//! Expires transactional ids early for tenants that are at their limit and have opted in.
+//! Expires transactional ids early for tenants that have opted in, when their limit rejects one.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use futures::future::join_all;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
+use crate::audit;
 use crate::node::Node;
 
 /// A broker expires one in this many of a tenant's ids per measurement. Totals lag by a few
@@ -20,21 +21,34 @@ const STEP_MAX: u64 = 1_000;
 /// Slow replication must not delay the next measurement.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Expires those ids of each such tenant that have been idle longest on this broker.
-pub(super) async fn expire(node: &Node, image: &Image) {
-    let opted_in = image.tenants.iter().filter(|it| it.has(TenantOption::ExpireTransactionalIds));
-    for tenant in opted_in.collect::<Vec<_>>() {
-        let usage = &node.replicas.partitions.usage;
-        let used = usage.ledger().used(&tenant.name, Meter::TransactionalIds);
-        let limit = tenant.limit(Limit::TransactionalIds);
-        if let Some((used, _)) = used.zip(limit).filter(|(used, max)| used >= max) {
+/// Expires those ids of each such tenant that have been idle longest on this broker. Returns the
+/// tenants for which it has rejected an id and found none, so that other brokers must make room.
+pub(super) async fn expire(node: &Node, image: &Image) -> Vec<Arc<str>> {
+    let limited =
+        image.tenants.iter().filter_map(|it| Some((it, it.limit(Limit::TransactionalIds)?)));
+    let mut waiting = Vec::new();
+    for (tenant, max) in limited.collect::<Vec<_>>() {
+        let (name, meter) = (&tenant.name, Meter::TransactionalIds);
+        let (has_rejected, is_asked, used) = {
+            let mut ledger = node.replicas.partitions.usage.ledger();
+            let used = ledger.used(name, meter).unwrap_or(0);
+            (ledger.take_rejection(name, meter), ledger.take_id_shortage(name), used)
+        };
+        if tenant.has(TenantOption::ExpireTransactionalIds)
+            && (has_rejected || is_asked)
+            && used >= max
+        {
             let count = used.div_ceil(STEP_DIVISOR).min(STEP_MAX);
-            expire_oldest(node, image, tenant, count as usize).await;
+            if !expire_oldest(node, image, tenant, count as usize).await && has_rejected {
+                waiting.push(Arc::clone(name));
+            }
         }
     }
+    waiting
 }
 
-async fn expire_oldest(node: &Node, image: &Image, tenant: &Tenant, count: usize) {
+/// Returns whether any id was deleted.
+async fn expire_oldest(node: &Node, image: &Image, tenant: &Tenant, count: usize) -> bool {
     let may_expire = |id: &str| {
         let owners = image.tenants.owners_of_group(id);
         owners.iter().any(|it| it.name == tenant.name)
@@ -53,16 +67,18 @@ async fn expire_oldest(node: &Node, image: &Image, tenant: &Tenant, count: usize
         oldest = oldest.into_iter().filter(|(_, id, _)| may_expire(id)).take(count).collect();
         yield_now().await;
     }
-    // A producer may have used its id since the search.
-    let deletions = oldest.iter().map(|(_, id, shard)| {
-        shard.write(move |core, now_ms, records| {
-            core.delete_idle(id, core.max_timeout_ms(), now_ms, records)
-        })
+    let deletions = oldest.iter().map(|(idle_ms, id, shard)| async move {
+        let mut is_deleted = false;
+        let write = shard.write(|core, now_ms, records| {
+            // A producer may have used its id since the search.
+            is_deleted = core.delete_idle(id, core.max_timeout_ms(), now_ms, records).is_ok();
+        });
+        // A deletion may still commit after a timeout or an error, so it is audited regardless.
+        let _ = timeout(COMMIT_TIMEOUT, write).await;
+        if is_deleted {
+            audit::expired(&tenant.name, id, *idle_ms);
+        }
+        is_deleted
     });
-    let deletions = join_all(deletions);
-    let results = timeout(COMMIT_TIMEOUT, deletions).await.unwrap_or_default();
-    let expired = results.iter().filter(|it| matches!(it, Ok(Ok(())))).count();
-    if expired > 0 {
-        tracing::info!(tenant = &*tenant.name, expired, "expired idle transactional ids early");
-    }
+    join_all(deletions).await.contains(&true)
 }

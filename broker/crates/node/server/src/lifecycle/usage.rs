@@ -12,6 +12,7 @@ use barnabas_metadata::usage::{Level, Measurement, Meter, Reading, count_within}
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_tiered_storage::partition_id;
 use barnabas_tiering::RemoteSegment;
+use barnabas_wire::Uuid;
 use tokio::task::coop::consume_budget;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout_at};
@@ -31,6 +32,11 @@ const ROLLED_BYTES_MIN: u64 = 1 << 20;
 /// Retention applies early if so many more rounds of growth would bring a tenant near its limit.
 /// The totals lag by about three.
 const GROWTH_ROUNDS: u64 = 5;
+/// A tenant's logs may together grow by this fraction of its headroom before retention applies to
+/// them again. Each move of a log's start costs a sync on every replica, however little it frees.
+const SLACK_SHARE: u64 = 4;
+/// Records also expire in a log that does not grow: 60 s with the default heartbeat.
+const RECLAIM_ROUNDS: u64 = 30;
 
 /// Measures the partitions and coordinator shards that a broker leads.
 #[derive(Debug, Default)]
@@ -39,6 +45,9 @@ pub struct UsageMeter {
     deleted: BTreeMap<PartitionKey, DeletedPrefix>,
     /// The bytes that each tenant with a limit had on this broker's leaders.
     previous_bytes: BTreeMap<Arc<str>, u64>,
+    /// The round in which retention last applied early to a log, and its appended bytes then.
+    reclaimed: BTreeMap<PartitionKey, (u64, u64)>,
+    round: u64,
     rounds_until_compaction: u32,
     requests_since_sweep: u32,
 }
@@ -63,8 +72,14 @@ impl UsageMeter {
     /// Makes room for tenants at their limits, takes a measurement and stores it in the ledger.
     pub async fn measure(&mut self, node: &Node) {
         let (image, partitions) = (node.cluster.image.load_full(), &node.replicas.partitions);
-        idle_ids::expire(node, &image).await;
+        let waiting = idle_ids::expire(node, &image).await;
         let mut measurement = partitions.usage.ledger().begin();
+        measurement.add_shared(
+            Meter::IdShortages,
+            Uuid::ZERO,
+            [],
+            waiting.iter().map(|it| (it, 1)),
+        );
         let shards = node.coordinators.groups.all();
         let count = barnabas_groups::Coordinator::count_prefixed;
         count_ids(&image, Meter::Groups, OFFSETS_TOPIC, &shards, count, &mut measurement).await;
@@ -88,6 +103,8 @@ impl UsageMeter {
             self.requests_since_sweep = (self.requests_since_sweep + 1) % SWEEP_REQUESTS;
         }
         self.deleted.retain(|key, _| partitions.get(key).is_some());
+        self.round += 1;
+        self.reclaimed.retain(|_, (round, _)| self.round - *round < RECLAIM_ROUNDS);
         for tenant in image.tenants.iter() {
             node.date_rejections(tenant);
         }
@@ -106,7 +123,7 @@ impl UsageMeter {
         for topic in topics {
             consume_budget().await;
             let tenants: Vec<_> = image.tenants.of_topic(&topic.name).collect();
-            let level = tenants.iter().map(|tenant| storage_level(node, tenant, 0)).max();
+            let level = tenants.iter().map(|tenant| storage_level(node, tenant)).max();
             let Some(level) = level else { continue };
             let mut sizes = Vec::with_capacity(topic.partitions.len());
             if topic.partitions.values().any(|partition| !partition.has_leader()) {
@@ -151,14 +168,28 @@ impl UsageMeter {
     /// Applies retention early for the tenants that are near their limit, or will be soon.
     async fn reclaim(&mut self, node: &Node, image: &Image, all: BTreeMap<Arc<str>, TenantLogs>) {
         let previous = std::mem::take(&mut self.previous_bytes);
+        let brokers = image.cluster.broker_count() as u64;
         for (name, TenantLogs { replicas, bytes }) in all {
             // The other brokers are assumed to grow as fast.
             let growth = previous.get(&name).map_or(0, |before| bytes.saturating_sub(*before));
-            let coming = growth.saturating_mul(GROWTH_ROUNDS * image.cluster.broker_count() as u64);
-            let level = image.tenants.get(&name).map(|it| storage_level(node, it, coming));
+            let coming = growth.saturating_mul(GROWTH_ROUNDS * brokers);
+            let usage = image.tenants.get(&name).and_then(|it| storage_usage(node, it));
             self.previous_bytes.insert(name, bytes);
-            for replica in replicas.iter().filter(|_| level > Some(Level::Normal)) {
+            let Some((used, max)) = usage else { continue };
+            let expected = used.saturating_add(coming);
+            if Level::of(expected, max) == Level::Normal {
+                continue;
+            }
+            let logs = (replicas.len() as u64 * brokers).max(1);
+            let slack = max.saturating_sub(expected) / SLACK_SHARE / logs;
+            for replica in replicas {
                 consume_budget().await;
+                let appended = replica.inspect(|core| core.ends().bytes.log_end_bytes);
+                let last = self.reclaimed.get(&replica.key);
+                if last.is_some_and(|(_, before)| appended.abs_diff(*before) < slack) {
+                    continue;
+                }
+                self.reclaimed.insert(replica.key, (self.round, appended));
                 replica.reclaim();
                 if let Some(tiered_storage) = &node.bucket_services.tiered_storage {
                     tiered_storage.reclaim(replica.key);
@@ -220,11 +251,15 @@ async fn count_ids<C: Core>(
     measurement.add_shared(meter, topic.id, partitions, amounts);
 }
 
-/// The level that a tenant has with `coming` more bytes.
-fn storage_level(node: &Node, tenant: &Tenant, coming: u64) -> Level {
-    let Some(max) = tenant.limit(Limit::StoredBytes) else { return Level::Normal };
+/// A tenant's stored bytes and its limit on them, if it has one.
+fn storage_usage(node: &Node, tenant: &Tenant) -> Option<(u64, u64)> {
+    let max = tenant.limit(Limit::StoredBytes)?;
     let used = node.replicas.partitions.usage.ledger().used(&tenant.name, Meter::StoredBytes);
-    Level::of(used.unwrap_or(0).saturating_add(coming), max)
+    Some((used.unwrap_or(0), max))
+}
+
+fn storage_level(node: &Node, tenant: &Tenant) -> Level {
+    storage_usage(node, tenant).map_or_default(|(used, max)| Level::of(used, max))
 }
 
 /// Without further appends, the active segment would never be closed and compacted.

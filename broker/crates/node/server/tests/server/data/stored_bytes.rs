@@ -73,6 +73,42 @@ async fn retention_applies_before_fast_producer_is_near_limit() {
 }
 
 #[tokio::test]
+async fn below_limit_retention_skips_logs_that_have_barely_grown() {
+    let server = server::start(3, &[("retention.ms", "86400000")]).await;
+    server.commit(&[tenant(TOPIC, Limit::StoredBytes, 100_000)]).await;
+    let write = async |partition, timestamp_ms, bytes| {
+        let records = batch(BatchOptions::default(), timestamp_ms, &[&vec![0; bytes]]);
+        let produced = server.connect().await.produce(partition, records).await;
+        assert_eq!(produced.error_code, ErrorCode::NONE);
+    };
+    let start = async |partition| {
+        let mut request = requests::list_offsets(TOPIC, -2);
+        request.topics[0].partitions[0].partition_index = partition;
+        server.call(7, &request).await.topics[0].partitions[0].offset
+    };
+    let (mut meter, expired_ms) = (UsageMeter::default(), 1);
+    write(2, server.now_ms(), 85_000).await;
+    measure(&server.node, Meter::StoredBytes).await;
+    // Retention visits the partitions in order, so partition 1 shows that a round has ended.
+    for (end, small_start) in [(1, 1), (2, 1)] {
+        write(0, expired_ms, 10).await;
+        write(1, expired_ms, 1_500).await;
+        meter.measure(&server.node).await;
+        until("retention", async || start(1).await == end).await;
+        assert_eq!(start(0).await, small_start);
+    }
+    for _ in 0..29 {
+        meter.measure(&server.node).await;
+    }
+    until("periodic retention", async || start(0).await == 2).await;
+    write(0, expired_ms, 10).await;
+    server.commit(&[tenant(TOPIC, Limit::StoredBytes, 85_000)]).await;
+    meter.measure(&server.node).await;
+    until("retention at the limit", async || start(0).await == 3).await;
+    assert_eq!(start(2).await, 0);
+}
+
+#[tokio::test]
 async fn tombstones_shrink_active_segment() {
     let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.99")];
     let (server, mut client) = full(&configs).await;

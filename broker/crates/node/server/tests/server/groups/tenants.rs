@@ -9,6 +9,7 @@ use barnabas_metadata::tenant::{IDLE_MS_KEY, Limit, Tenant, TenantOption};
 use barnabas_metadata::usage::Meter;
 use barnabas_net::ListenerRole;
 use barnabas_security::Principal;
+use barnabas_server::lifecycle::UsageMeter;
 use barnabas_wire::api::{DeleteGroupsRequest, ListTransactionsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 
@@ -18,7 +19,7 @@ use super::producers::{
     COMMIT, begin_transaction, coordinate_transactions, end_transaction, with_retries,
 };
 use crate::support::usage::{measure, tenant};
-use crate::support::{Broker, requests};
+use crate::support::{Broker, Log, requests};
 
 #[tokio::test]
 async fn rejects_only_new_groups_at_limit() {
@@ -108,7 +109,7 @@ async fn members_delete_only_ids_of_their_tenant() {
 }
 
 #[tokio::test]
-async fn expires_oldest_own_id_at_limit_if_tenant_opts_in() {
+async fn expires_oldest_own_id_after_rejection_if_tenant_opts_in() {
     let broker = broker::with_transaction_timeout("1").await;
     coordinate_transactions(&broker).await;
     let mut shop = Tenant::parse("shop", "groupPrefix=a\ntransactionalIds=3").unwrap();
@@ -118,22 +119,73 @@ async fn expires_oldest_own_id_at_limit_if_tenant_opts_in() {
         init(&broker, id).await.unwrap();
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
-    let ids = async || {
-        // Each measurement acts on the totals of the previous one.
-        for _ in 0..2 {
-            measure(&broker.node, Meter::TransactionalIds).await;
-        }
-        let listed = broker.call(2, &ListTransactionsRequest::default()).await.transaction_states;
-        listed.into_iter().map(|it| it.transactional_id).collect::<BTreeSet<_>>()
-    };
-    assert_eq!(ids().await.len(), 3);
+    assert_eq!(ids(&broker).await.len(), 3);
+    assert_eq!(init(&broker, "a.next").await, Err(ErrorCode::POLICY_VIOLATION));
+    assert_eq!(ids(&broker).await.len(), 3);
     shop.options.insert(TenantOption::ExpireTransactionalIds);
     broker.commit(&[shop.record()]).await;
+    assert_eq!(ids(&broker).await.len(), 3, "no producer waits for room");
     let waiting = broker.call(5, &requests::init_producer_id("a.next", 1)).await;
     assert!(waiting.error_code.is_retriable(), "{waiting:?}");
-    assert_eq!(ids().await, ["a.b.oldest", "a.new"].map(String::from).into());
-    assert_eq!(ids().await.len(), 2, "nothing expires below the limit");
+    let log = Log::start();
+    assert_eq!(ids(&broker).await, ["a.b.oldest", "a.new"].map(String::from).into());
+    assert_eq!(ids(&broker).await.len(), 2, "nothing expires below the limit");
+    let lines = log.lines("barnabas_server::audit");
+    let [line] = lines.as_slice() else { panic!("{lines:?}") };
+    assert!(line.contains("expired") && line.contains(r#"tenant="shop" transactional_id="a.old""#));
     assert_eq!(init(&broker, "a.next").await, Ok(()));
+}
+
+#[tokio::test]
+async fn other_broker_expires_id_if_rejecting_broker_has_none() {
+    let mut shop = Tenant::parse("shop", "groupPrefix=a\ntransactionalIds=1").unwrap();
+    shop.options.insert(TenantOption::ExpireTransactionalIds);
+    let start = async || {
+        let broker = broker::with_transaction_timeout("1").await;
+        coordinate_transactions(&broker).await;
+        broker.commit(&[shop.record()]).await;
+        broker
+    };
+    let (holder, empty) = (start().await, start().await);
+    init(&holder, "a.old").await.unwrap();
+    tokio::time::sleep(Duration::from_millis(5)).await;
+    // Each broker leads all partitions, so the totals have the coverage of one.
+    let heartbeats = async || {
+        let mut reports = Vec::new();
+        for broker in [&holder, &empty] {
+            UsageMeter::default().measure(&broker.node).await;
+            reports.push(broker.node.replicas.partitions.usage.ledger().report());
+        }
+        let mut totals = reports[0].1.clone();
+        for (sum, amount) in totals[0].amounts.iter_mut().zip(&reports[1].1[0].amounts) {
+            *sum += amount;
+        }
+        for (broker, (round, _)) in [&holder, &empty].into_iter().zip(&reports) {
+            let tenants = &broker.node.cluster.image.load().tenants;
+            broker.node.replicas.partitions.usage.update(tenants, *round, &totals, 0);
+        }
+    };
+    // These ids wait until both partitions are loaded.
+    for id in ["b", "c"] {
+        init(&holder, id).await.unwrap();
+        init(&empty, id).await.unwrap();
+    }
+    heartbeats().await;
+    let waiting = empty.call(5, &requests::init_producer_id("a.next", 1)).await;
+    assert!(waiting.error_code.is_retriable(), "{waiting:?}");
+    heartbeats().await;
+    heartbeats().await;
+    assert_eq!(init(&empty, "a.next").await, Ok(()));
+    assert_eq!(ids(&holder).await, ["b", "c"].map(String::from).into());
+}
+
+/// The transactional ids after two measurements. Each acts on the totals of the previous one.
+async fn ids(broker: &Broker) -> BTreeSet<String> {
+    for _ in 0..2 {
+        measure(&broker.node, Meter::TransactionalIds).await;
+    }
+    let listed = broker.call(2, &ListTransactionsRequest::default()).await.transaction_states;
+    listed.into_iter().map(|it| it.transactional_id).collect()
 }
 
 async fn delete(broker: &Broker, user: &str, id: &str, idle_ms: &str) -> ErrorCode {
