@@ -28,14 +28,12 @@ use barnabas_bugs::{Bug, is_seeded};
 
 use crate::classic::{self, Context};
 use crate::cluster::{Cluster, NoCluster};
-use crate::committed_offset::CommittedOffset;
 use crate::config::Config;
 use crate::error::GroupError;
 use crate::events::Events;
 use crate::group::Group;
-use crate::offsets::Offsets;
+use crate::offsets::{Offsets, RetainedOffsets};
 use crate::output::GroupOutput;
-use crate::record::RetainedKey;
 use crate::timers::{Timer, Timers};
 
 /// Maximum number of groups per coordinator. Further groups are rejected with
@@ -50,9 +48,7 @@ pub struct Coordinator {
     cluster: Arc<dyn Cluster>,
     groups: BTreeMap<String, Group>,
     offsets: Offsets,
-    /// The offsets of deleted topics. A value has the time of the deletion, and the id of the last
-    /// restored topic that got the offset.
-    retained: BTreeMap<RetainedKey, CommittedOffset>,
+    retained: RetainedOffsets,
     timers: Timers,
     events: Events,
 }
@@ -66,7 +62,7 @@ impl Coordinator {
             cluster: Arc::new(NoCluster),
             groups: BTreeMap::new(),
             offsets: Offsets::default(),
-            retained: BTreeMap::new(),
+            retained: RetainedOffsets::default(),
             timers: Timers::default(),
             events: Events::default(),
         }

@@ -1,15 +1,18 @@
 //! The offsets that groups committed, by topic and partition.
 
 mod pending;
+mod retained;
 mod uncommitted;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
 
 use crate::committed_offset::CommittedOffset;
 use crate::record::{self, Record, RecordError};
 use pending::PendingOffsets;
+pub(crate) use retained::RetainedOffsets;
 use uncommitted::Uncommitted;
 
 type Partitions = BTreeMap<i32, CommittedOffset>;
@@ -18,7 +21,9 @@ type Topics = BTreeMap<String, Partitions>;
 /// All offsets of one coordinator.
 #[derive(Debug, Default)]
 pub(crate) struct Offsets {
-    groups: BTreeMap<String, Topics>,
+    groups: BTreeMap<Arc<str>, Topics>,
+    /// Invariant: has exactly the pairs of topic and group in `groups`.
+    by_topic: BTreeMap<String, BTreeSet<Arc<str>>>,
     count: usize,
     pending: PendingOffsets,
     uncommitted: Uncommitted,
@@ -40,6 +45,15 @@ impl Offsets {
         self.topics(group).flat_map(|(topic, partitions)| {
             partitions.iter().map(move |(partition, offset)| (topic, *partition, offset))
         })
+    }
+
+    pub(crate) fn committed_in(
+        &self,
+        group: &str,
+        topic: &str,
+    ) -> impl Iterator<Item = (i32, &CommittedOffset)> {
+        let partitions = self.groups.get(group).and_then(|topics| topics.get(topic));
+        partitions.into_iter().flatten().map(|(partition, offset)| (*partition, offset))
     }
 
     pub(crate) fn committed_and_pending(
@@ -95,8 +109,13 @@ impl Offsets {
     }
 
     fn insert(&mut self, group: &str, topic: &str, partition: i32, committed: CommittedOffset) {
-        let topics = self.groups.entry(group.to_owned()).or_default();
-        let before = topics.entry(topic.to_owned()).or_default().insert(partition, committed);
+        let entry = self.groups.entry(group.into());
+        let name = Arc::clone(entry.key());
+        let partitions = entry.or_default().entry(topic.to_owned()).or_insert_with(|| {
+            self.by_topic.entry(topic.to_owned()).or_default().insert(name);
+            Partitions::new()
+        });
+        let before = partitions.insert(partition, committed);
         self.count += usize::from(before.is_none());
         self.uncommitted.push(group, topic, partition, before);
     }
@@ -116,6 +135,12 @@ impl Offsets {
         self.count -= usize::from(removed);
         if partitions.is_empty() {
             topics.remove(topic);
+            if let Some(groups) = self.by_topic.get_mut(topic)
+                && groups.remove(group)
+                && groups.is_empty()
+            {
+                self.by_topic.remove(topic);
+            }
         }
         if topics.is_empty() {
             self.groups.remove(group);
@@ -157,16 +182,42 @@ impl Offsets {
             .filter(|(topic, partition, offset)| predicate(topic, *partition, offset))
             .map(|(topic, partition, _)| (topic.clone(), partition))
             .collect();
-        let mut tombstones = Vec::with_capacity(chosen.len());
-        for (topic, partition) in chosen {
+        self.remove_all(group, chosen)
+    }
+
+    /// Like [`Self::remove_where`], without visiting the committed offsets of other topics.
+    pub(crate) fn remove_in_topic(
+        &mut self,
+        group: &str,
+        topic: &str,
+        predicate: impl Fn(&CommittedOffset) -> bool,
+    ) -> Result<Vec<Record>, RecordError> {
+        let pending = self.pending.offsets(group).filter(|(name, ..)| *name == topic);
+        let chosen = self
+            .committed_in(group, topic)
+            .chain(pending.map(|(_, partition, offset)| (partition, offset)))
+            .filter(|(_, offset)| predicate(offset))
+            .map(|(partition, _)| (topic.to_owned(), partition))
+            .collect();
+        self.remove_all(group, chosen)
+    }
+
+    fn remove_all(
+        &mut self,
+        group: &str,
+        partitions: BTreeSet<(String, i32)>,
+    ) -> Result<Vec<Record>, RecordError> {
+        let mut tombstones = Vec::with_capacity(partitions.len());
+        for (topic, partition) in partitions {
             self.remove(group, &topic, partition);
             tombstones.push(record::offset(group, &topic, partition, None)?);
         }
         Ok(tombstones)
     }
 
-    /// The groups with committed or pending offsets.
-    pub(crate) fn groups_with_offsets(&self) -> BTreeSet<String> {
-        self.groups.keys().chain(self.pending.groups()).cloned().collect()
+    /// The groups with committed or pending offsets in a topic.
+    pub(crate) fn groups_of(&self, topic: &str) -> BTreeSet<Arc<str>> {
+        let committed = self.by_topic.get(topic).into_iter().flatten().cloned();
+        committed.chain(self.pending.groups_of(topic).map(Arc::from)).collect()
     }
 }

@@ -63,7 +63,7 @@ impl Coordinator {
             Decoded::Retained { key, committed: Some(committed) } => {
                 self.retained.insert(key.clone(), committed.clone());
             }
-            Decoded::Retained { key, committed: None } => drop(self.retained.remove(key)),
+            Decoded::Retained { key, committed: None } => self.retained.remove(key),
             Decoded::Group { group, metadata: Some(metadata) } => {
                 let loaded = classic::Group::from_metadata(group, metadata);
                 self.groups.insert(group.clone(), Group::Classic(loaded));

@@ -85,9 +85,9 @@ impl PendingOffsets {
         })
     }
 
-    /// The groups with pending offsets, once for each partition.
-    pub(crate) fn groups(&self) -> impl Iterator<Item = &String> {
-        self.by_key.keys().map(|(group, ..)| group)
+    /// The groups with pending offsets in a topic, once for each partition.
+    pub(crate) fn groups_of(&self, topic: &str) -> impl Iterator<Item = &str> {
+        self.by_key.keys().filter(move |key| key.1 == topic).map(|(group, ..)| group.as_str())
     }
 
     fn unindex(&mut self, key: &Key, offsets: Vec<(i64, CommittedOffset)>) {

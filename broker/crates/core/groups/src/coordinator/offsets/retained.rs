@@ -14,8 +14,6 @@ use crate::record::{self, RetainedKey};
 
 /// Maximum retained offsets per coordinator. Those of the earliest deletions are dropped first.
 const RETAINED_MAX: usize = 100_000;
-/// An offset counts once more for each such length of its names and metadata.
-const TEXT_BYTES_PER_OFFSET: usize = 256;
 /// The partition of an entry which records only that a share group read the topic. Its start
 /// offsets belong to the share coordinator, which deletes them.
 const SHARE_MARK: i32 = -1;
@@ -29,29 +27,29 @@ impl Coordinator {
         now_ms: i64,
         output: &mut GroupOutput,
     ) {
-        let deleted_id = |name: &str, committed: &CommittedOffset| {
-            if committed.topic_id == Uuid::ZERO {
-                return topics.iter().find_map(|(id, deleted)| (deleted == name).then_some(*id));
-            }
-            topics.contains_key(&committed.topic_id).then_some(committed.topic_id)
-        };
         let has_backups = self.cluster.has_backups();
-        for group in self.offsets.groups_with_offsets() {
-            let offsets = self.offsets.committed(&group).filter(|_| has_backups);
-            let offsets = offsets.filter_map(|(topic, partition, it)| {
-                Some((key(&group, topic, deleted_id(topic, it)?, partition), it.clone()))
-            });
-            for (key, committed) in offsets.collect::<Vec<_>>() {
-                self.put_retained(key, self.renewed(committed, Uuid::ZERO, now_ms), output);
+        for (id, topic) in topics {
+            let deleted_id = |it: &CommittedOffset| match it.topic_id {
+                Uuid::ZERO => Some(*id),
+                own => topics.contains_key(&own).then_some(own),
+            };
+            for group in self.offsets.groups_of(topic) {
+                let offsets = self.offsets.committed_in(&group, topic).filter(|_| has_backups);
+                let offsets = offsets.filter_map(|(partition, it)| {
+                    Some((key(&group, topic, deleted_id(it)?, partition), it.clone()))
+                });
+                for (key, committed) in offsets.collect::<Vec<_>>() {
+                    self.put_retained(key, self.renewed(committed, Uuid::ZERO, now_ms), output);
+                }
+                let tombstones =
+                    self.offsets.remove_in_topic(&group, topic, |it| deleted_id(it).is_some());
+                output.records.extend(tombstones.unwrap_or_default());
             }
-            let tombstones =
-                self.offsets.remove_where(&group, |name, _, it| deleted_id(name, it).is_some());
-            output.records.extend(tombstones.unwrap_or_default());
         }
         if has_backups {
             self.mark_share_groups(topics, now_ms, output);
         }
-        self.limit_retained(output);
+        self.remove_retained(self.retained.excess(RETAINED_MAX), output);
     }
 
     fn mark_share_groups(
@@ -101,25 +99,6 @@ impl Coordinator {
         key.partition == SHARE_MARK
             && self.is_share_group(&key.group)
             && self.cluster.topic_by_name(&key.topic).is_some_and(|it| is_awaited(it.id))
-    }
-
-    fn limit_retained(&mut self, output: &mut GroupOutput) {
-        let weight = |(key, it): &(&RetainedKey, &CommittedOffset)| {
-            1 + (key.group.len() + key.topic.len() + it.metadata.len()) / TEXT_BYTES_PER_OFFSET
-        };
-        let mut total: usize = self.retained.iter().map(|it| weight(&it)).sum();
-        if total <= RETAINED_MAX {
-            return;
-        }
-        let mut all = Vec::from_iter(&self.retained);
-        all.sort_by_key(|(_, it)| it.committed_ms);
-        let dropped = all.into_iter().take_while(|it| {
-            let is_over = total > RETAINED_MAX;
-            total -= weight(it);
-            is_over
-        });
-        let dropped = dropped.map(|(key, _)| key.clone()).collect();
-        self.remove_retained(dropped, output);
     }
 
     /// Whether [`Self::restore_offsets`] has work for the group.
@@ -310,7 +289,7 @@ mod tests {
             let metadata = "m".repeat(bytes);
             let later = CommittedOffset { committed_ms: 1, metadata, ..committed.clone() };
             let others = (0..).take(limit + 1).map(|it| (key("h", "u", OLD, it), later.clone()));
-            fixture.coordinator.retained.extend(others);
+            others.for_each(|(key, it)| fixture.coordinator.retained.insert(key, it));
             delete(&mut fixture, OLD);
             assert_eq!(fixture.coordinator.retained.len(), limit);
             assert_eq!(restore(&mut fixture, 100), None);
