@@ -66,6 +66,22 @@ impl Limits {
         }
     }
 
+    /// Removes a limit, if it is set.
+    pub fn remove(&mut self, entity: Entity<'_>) {
+        match (entity.user, entity.client_id) {
+            (Some(Name::Exact(user)), client_id) => {
+                let Some(limits) = self.users.get_mut(user) else { return };
+                limits.remove(client_id);
+                if limits.is_empty() {
+                    self.users.remove(user);
+                }
+            }
+            (Some(Name::Default), client_id) => self.default_user.remove(client_id),
+            (None, Some(client_id)) => self.client_ids.remove(client_id),
+            (None, None) => {}
+        }
+    }
+
     /// Whether no limits are set.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -89,6 +105,13 @@ impl Limits {
 }
 
 impl UserLimits {
+    fn remove(&mut self, client_id: Option<Name<'_>>) {
+        match client_id {
+            Some(client_id) => self.client_ids.remove(client_id),
+            None => self.user_limit = None,
+        }
+    }
+
     fn is_empty(&self) -> bool {
         self.user_limit.is_none() && self.client_ids.is_empty()
     }
@@ -100,6 +123,15 @@ impl ClientIdLimits {
             Name::Default => self.default = Some(limit),
             Name::Exact(client_id) => {
                 self.by_id.insert(client_id.into(), limit);
+            }
+        }
+    }
+
+    fn remove(&mut self, client_id: Name<'_>) {
+        match client_id {
+            Name::Default => self.default = None,
+            Name::Exact(client_id) => {
+                self.by_id.remove(client_id);
             }
         }
     }
@@ -144,6 +176,11 @@ mod tests {
             assert_eq!(limits.find(ANN), Some((expected, number.into())));
             assert!(!limits.is_empty());
         }
+        for (number, (user, client_id, ..)) in (1..=8_u8).zip(ORDER).rev() {
+            assert_eq!(limits.find(ANN).map(|(_, limit)| limit), Some(number.into()));
+            limits.remove(Entity { user, client_id });
+        }
+        assert!(limits.is_empty());
     }
 
     #[test]

@@ -80,9 +80,9 @@ impl<M: Meter> Meters<M> {
         Self { limits, window, by_entity, hasher }
     }
 
-    /// Replaces the limits. Recorded usage is kept.
-    pub fn set_limits(&mut self, limits: Limits) {
-        self.limits = limits;
+    /// The limits, for a change. Recorded usage is kept.
+    pub fn limits_mut(&mut self) -> &mut Limits {
+        &mut self.limits
     }
 
     /// Records a client's usage and returns its throttle time.
@@ -130,10 +130,8 @@ mod tests {
     const WINDOW: Window = Window { samples: 11, sample: Duration::from_secs(1) };
 
     fn meters<M: Meter>(entity: Entity<'_>, limit: f64) -> Meters<M> {
-        let mut limits = Limits::default();
-        limits.set(entity, limit);
         let mut meters = Meters::new(WINDOW);
-        meters.set_limits(limits);
+        meters.limits_mut().set(entity, limit);
         meters
     }
 
@@ -165,9 +163,7 @@ mod tests {
         let mut meters: Meters<TokenBucket> = meters(entity, 1.0);
         let app = Client { user: "ann", client_id: "app" };
         assert_eq!(meters.record(app, 13.0, 0), Duration::from_secs(2));
-        let mut limits = Limits::default();
-        limits.set(entity, 2.0);
-        meters.set_limits(limits);
+        meters.limits_mut().set(entity, 2.0);
         assert_eq!(meters.excess(app, 0), Duration::from_secs(1));
     }
 

@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 
 use barnabas_client::Peers;
 use barnabas_links::Links;
-use barnabas_metadata::image::{ImageChanges, QuotasImage};
+use barnabas_metadata::image::{ConfigResourceType, ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::Metrics;
@@ -189,7 +189,8 @@ impl Node {
         if !changes.configs.is_empty() {
             self.apply_configs(image);
         }
-        if changes.quotas || !changes.configs.is_empty() {
+        let mut configured = changes.configs.iter().map(|it| it.resource_type);
+        if changes.quotas || configured.any(|it| it == ConfigResourceType::Broker) {
             self.apply_quotas(image);
         }
         self.bucket_services.listener_gate.apply(image, &self.cluster.static_config);

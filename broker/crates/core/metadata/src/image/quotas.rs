@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 
+use crate::quota;
 use crate::record::{ClientQuotaRecord, EntityData, MetadataRecord};
 
 /// A quota entity: maps entity type (`user`, `client-id`, `ip`) to a name, or `None` for the
@@ -27,6 +29,22 @@ impl QuotasImage {
     /// Every entity that has quotas.
     pub fn iter(&self) -> impl Iterator<Item = (&QuotaEntity, &Arc<BTreeMap<String, f64>>)> {
         self.entities.iter()
+    }
+
+    /// The `ip` entities, each with its address or `None` for the default. Visits no others.
+    pub fn addresses(&self) -> impl Iterator<Item = (Option<&str>, &BTreeMap<String, f64>)> {
+        let first = QuotaEntity::from([(quota::IP.to_owned(), None)]);
+        let entities = self.entities.range(first..);
+        entities.map_while(|(entity, quotas)| Some((entity.get(quota::IP)?.as_deref(), &**quotas)))
+    }
+
+    /// The entities whose quotas differ from `earlier`. Skips what the two images share.
+    pub fn changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a QuotaEntity> {
+        earlier.entities.diff(&self.entities).map(|item| match item {
+            DiffItem::Add(entity, _)
+            | DiffItem::Update { new: (entity, _), .. }
+            | DiffItem::Remove(entity, _) => entity,
+        })
     }
 
     pub(super) fn replay(&mut self, record: &ClientQuotaRecord) {

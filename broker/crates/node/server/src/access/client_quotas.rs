@@ -1,14 +1,14 @@
 //! The quotas of users and client ids (`kafka.server.ClientQuotaManager`), and of their tenants.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_metadata::image::{QuotaEntity, QuotasImage};
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::{Image, LiveConfig, quota};
 use barnabas_metrics::QuotaUses;
-use barnabas_quotas::{Client, Entity, Limits, Name, TokenBucket, Window};
-use barnabas_runtime::Clock;
+use barnabas_quotas::{Client, Entity, Name, TokenBucket, Window};
+use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_security::Requester;
 
 use super::handles::QuotaHandles;
@@ -26,6 +26,8 @@ pub struct ClientQuotas {
     fetched: Metered<SharedRate>,
     busy: Metered<SharedRate>,
     mutated: Metered<TokenBucket>,
+    /// The quotas that the limits above are from.
+    applied: Mutex<QuotasImage>,
     pub(crate) tenants: Arc<TenantAccounts>,
 }
 
@@ -42,6 +44,7 @@ impl ClientQuotas {
             fetched: Metered::new(window),
             busy: Metered::new(window),
             mutated: Metered::new(mutation_window),
+            applied: Mutex::default(),
             tenants: Arc::new(TenantAccounts::new(window)),
         }
     }
@@ -140,10 +143,17 @@ impl Quotas for ClientQuotas {
     }
 
     fn apply(&self, image: &Image) {
-        self.produced.set_limits(limits(&image.quotas, quota::PRODUCER_BYTE_RATE));
-        self.fetched.set_limits(limits(&image.quotas, quota::CONSUMER_BYTE_RATE));
-        self.busy.set_limits(limits(&image.quotas, quota::REQUEST_PERCENTAGE));
-        self.mutated.set_limits(limits(&image.quotas, quota::CONTROLLER_MUTATION_RATE));
+        let mut applied = self.applied.lock().unpoisoned();
+        for changed in image.quotas.changed_since(&applied) {
+            let (user, client_id) = (part(changed, quota::USER), part(changed, quota::CLIENT_ID));
+            let (entity, quotas) = (Entity { user, client_id }, image.quotas.get(changed));
+            let limit = |key: &str| quotas?.get(key).copied();
+            self.produced.set_limit(entity, limit(quota::PRODUCER_BYTE_RATE));
+            self.fetched.set_limit(entity, limit(quota::CONSUMER_BYTE_RATE));
+            self.busy.set_limit(entity, limit(quota::REQUEST_PERCENTAGE));
+            self.mutated.set_limit(entity, limit(quota::CONTROLLER_MUTATION_RATE));
+        }
+        applied.clone_from(&image.quotas);
     }
 }
 
@@ -156,19 +166,6 @@ fn window(configs: &LiveConfig, prefix: &str) -> Window {
 fn client(requester: Requester<'_>) -> Client<'_> {
     let client_id = requester.client_id.unwrap_or_default();
     Client { user: requester.principal.name(), client_id }
-}
-
-/// Collects the limits for one quota key from the metadata.
-fn limits(image: &QuotasImage, key: &str) -> Limits {
-    let mut limits = Limits::default();
-    for (entity, quotas) in image.iter() {
-        if let Some(limit) = quotas.get(key) {
-            let part = |entity_type| part(entity, entity_type);
-            let (user, client_id) = (part(quota::USER), part(quota::CLIENT_ID));
-            limits.set(Entity { user, client_id }, *limit);
-        }
-    }
-    limits
 }
 
 fn part<'a>(entity: &'a QuotaEntity, entity_type: &str) -> Option<Name<'a>> {

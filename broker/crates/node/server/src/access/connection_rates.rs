@@ -17,10 +17,9 @@ pub fn connection_rates(configs: &LiveConfig, quotas: &QuotasImage) -> Connectio
         by_listener: configs.by_listener(CONFIG),
         ..ConnectionRates::default()
     };
-    for (entity, values) in quotas.iter() {
-        let limit = values.get(quota::CONNECTION_CREATION_RATE);
-        let (Some(address), Some(limit)) = (entity.get(quota::IP), limit) else { continue };
-        match address.as_ref().map(|address| address.parse::<IpAddr>()) {
+    for (address, values) in quotas.addresses() {
+        let Some(limit) = values.get(quota::CONNECTION_CREATION_RATE) else { continue };
+        match address.map(str::parse::<IpAddr>) {
             None => rates.default_address = Some(*limit),
             Some(Ok(address)) => {
                 rates.by_address.insert(address.to_canonical(), *limit);

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_metrics::QuotaUse;
-use barnabas_quotas::{Client, Limits, Meter, Meters, NamedRate, Window, busiest};
+use barnabas_quotas::{Client, Entity, Meter, Meters, NamedRate, Window, busiest};
 use barnabas_runtime::Unpoisoned;
 
 /// Maximum clients with individual metrics, per quota. The rest are aggregated.
@@ -52,11 +52,16 @@ impl<M: Meter> Metered<M> {
         self.version.load(Ordering::Relaxed) != 0
     }
 
-    pub(super) fn set_limits(&self, limits: Limits) {
-        let mut table = self.table.lock().unpoisoned();
-        table.changes += 1;
-        self.version.store(if limits.is_empty() { 0 } else { table.changes }, Ordering::Release);
-        table.meters.set_limits(limits);
+    /// Sets an entity's limit, or with `None` removes it.
+    pub(super) fn set_limit(&self, entity: Entity<'_>, limit: Option<f64>) {
+        let MeterTable { meters, changes } = &mut *self.table.lock().unpoisoned();
+        let limits = meters.limits_mut();
+        match limit {
+            Some(limit) => limits.set(entity, limit),
+            None => limits.remove(entity),
+        }
+        *changes += 1;
+        self.version.store(if limits.is_empty() { 0 } else { *changes }, Ordering::Release);
     }
 
     pub(super) fn when_limited<T>(&self, action: impl FnOnce(&mut Meters<M>) -> T) -> Option<T> {
@@ -149,23 +154,18 @@ impl Meter for SharedRate {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_quotas::{Entity, Name};
+    use barnabas_quotas::Name;
 
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
     const WINDOW: Window = Window { samples: 11, sample: SECOND };
     const ANN: Client<'static> = Client { user: "ann", client_id: "app" };
-
-    fn limits(limit: f64) -> Limits {
-        let mut limits = Limits::default();
-        limits.set(Entity { user: Some(Name::Exact("ann")), client_id: None }, limit);
-        limits
-    }
+    const USER: Entity<'static> = Entity { user: Some(Name::Exact("ann")), client_id: None };
 
     fn limited() -> (Metered<SharedRate>, RateHandle) {
         let metered = Metered::new(WINDOW);
-        metered.set_limits(limits(100.0));
+        metered.set_limit(USER, Some(100.0));
         (metered, RateHandle::default())
     }
 
@@ -181,13 +181,10 @@ mod tests {
     #[test]
     fn changed_limits_apply_to_next_request() {
         let (metered, mut handle) = limited();
-        for (new, is_free) in [
-            (limits(1.0), false),
-            (limits(1e6), true),
-            (limits(1.0), false),
-            (Limits::default(), true),
-        ] {
-            metered.set_limits(new);
+        for (new, is_free) in
+            [(Some(1.0), false), (Some(1e6), true), (Some(1.0), false), (None, true)]
+        {
+            metered.set_limit(USER, new);
             assert_eq!(metered.record(&mut handle, ANN, 100.0, 0).is_zero(), is_free);
         }
     }
