@@ -5,5 +5,6 @@
 mod access;
 mod consumers;
 mod failover;
+mod fetches;
 mod fixture;
 mod records;

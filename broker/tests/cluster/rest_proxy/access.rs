@@ -12,9 +12,9 @@ use crate::TIMEOUT;
 use crate::acls::grant;
 use crate::support::eventually;
 
-const GROUP: i8 = 3;
-const READ: i8 = 3;
-const DENY: i8 = 2;
+pub(super) const GROUP: i8 = 3;
+pub(super) const READ: i8 = 3;
+pub(super) const DENY: i8 = 2;
 
 #[test]
 fn applies_the_callers_acls_and_quotas() {
@@ -42,7 +42,6 @@ fn applies_the_callers_acls_and_quotas() {
         other.call("DELETE", &instance, "").assert_error(40403);
     }
     assert_eq!(app.take(&instance, 1), [0]);
-    // The proxy does not authorize topics during a poll, so this denial comes from the leader.
     let denial = AclCreation { operation: READ, permission_type: DENY, ..grant("app-a") };
     create_acls(&fixture, vec![denial]);
     eventually(TIMEOUT, || app.get(&format!("{instance}/records?timeout=1")).status == 403);
@@ -72,7 +71,7 @@ fn remote_leader_throttles(fixture: &Fixture, app: &Http) {
     }
 }
 
-fn create_acls(fixture: &Fixture, creations: Vec<AclCreation>) {
+pub(super) fn create_acls(fixture: &Fixture, creations: Vec<AclCreation>) {
     let response = fixture.nodes.client(0).call(3, &CreateAclsRequest { creations });
     assert!(response.results.iter().all(|result| result.error_code.is_none()));
 }

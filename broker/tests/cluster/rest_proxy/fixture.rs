@@ -1,7 +1,7 @@
 //! A cluster with both HTTP APIs, and a blocking HTTP client.
 
 use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 
 use barnabas_runtime::machine;
@@ -12,6 +12,8 @@ use tempfile::TempDir;
 use crate::TIMEOUT;
 use crate::acls::settings_with_users;
 use crate::nodes::TestCluster;
+use crate::support::ports::reserved_address;
+use crate::support::process::CLUSTER;
 use crate::support::tls::write_certificates;
 use crate::support::{eventually, poll, requests};
 
@@ -23,6 +25,7 @@ pub(super) struct Fixture {
     pub nodes: TestCluster,
     /// A client of the super user.
     pub http: Http,
+    pub metrics: [SocketAddr; 3],
     _certificates: TempDir,
 }
 
@@ -31,9 +34,23 @@ impl Fixture {
         let dir = TempDir::new().unwrap();
         write_certificates(dir.path(), "node");
         let settings = format!("{}{SETTINGS}{extra}", settings_with_users(dir.path()));
-        let nodes = TestCluster::with_user("node", &settings);
+        let roles = ["broker,controller"; 3];
+        let mut nodes = TestCluster::stopped(CLUSTER, roles, &settings, false, Some("node"));
+        let metrics = [(); 3].map(|()| reserved_address());
+        for (id, address) in (0..).zip(metrics) {
+            nodes.run_overriding(id, &[&format!("barnabas.http.listener={address}")]);
+        }
+        for id in 0..3 {
+            let mut client = nodes.client(id);
+            eventually(TIMEOUT, || client.brokers() == 3);
+        }
         let ports = (0..3).map(|id| proxy_port(&nodes, id)).collect();
-        Self { nodes, http: Http { ports, user: "node", format: "json" }, _certificates: dir }
+        Self {
+            nodes,
+            http: Http { ports, user: "node", format: "json" },
+            metrics,
+            _certificates: dir,
+        }
     }
 
     pub(super) fn create_topic(&self, name: &str, num_partitions: i32) {

@@ -8,6 +8,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::fair::{Account, Party};
 use barnabas_security::Principal;
 use bytes::Bytes;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::ApiError;
 
@@ -17,12 +18,15 @@ const REQUEST_BYTES: usize = 8 << 10;
 /// What a principal may use even if others have exhausted the pool, until its tenant holds
 /// three quarters of it.
 const GUARANTEED_BYTES: usize = 64 << 10;
+/// Data that was read ahead may fill the pool's capacity divided by this.
+const READ_AHEAD_DIVISOR: usize = 8;
 
 /// A pool of which one party may reserve at most half. Reservations never wait.
 #[derive(Debug)]
 pub(crate) struct MemoryPool {
     capacity: usize,
     usage: Mutex<PoolUsage>,
+    read_ahead: Arc<Semaphore>,
 }
 
 #[derive(Debug, Default)]
@@ -38,6 +42,7 @@ pub(crate) struct Reservation {
     pool: Arc<MemoryPool>,
     principal: Principal,
     bytes: usize,
+    _read_ahead: Option<OwnedSemaphorePermit>,
 }
 
 /// A running request's share of `http.api.max.buffered.bytes`. The default is unlimited.
@@ -78,6 +83,28 @@ impl MemoryShare {
         Ok(Self::new(Some(reservation.pool.reserve(&reservation.principal, bytes)?)))
     }
 
+    /// An empty share of the same principal, for a task that outlives the request.
+    #[must_use]
+    pub fn detach(&self) -> Self {
+        Self::new(self.0.as_ref().map(|reservation| {
+            let reservation = reservation.lock().unpoisoned();
+            reservation.pool.empty(&reservation.principal)
+        }))
+    }
+
+    /// Charges the same principal for data that a later request may need. All such data has a small
+    /// part of the memory, so that it cannot crowd out requests. `None` means: drop the data.
+    #[must_use]
+    pub fn read_ahead(&self, bytes: usize) -> Option<Self> {
+        let Some(reservation) = &self.0 else { return Some(Self::default()) };
+        let Reservation { pool, principal, .. } = &*reservation.lock().unpoisoned();
+        let permits = u32::try_from(bytes.saturating_add(REQUEST_BYTES)).ok()?;
+        let permit = Arc::clone(&pool.read_ahead).try_acquire_many_owned(permits).ok()?;
+        let mut reserved = pool.reserve(principal, bytes).ok()?;
+        reserved._read_ahead = Some(permit);
+        Some(Self::new(Some(reserved)))
+    }
+
     /// Counts a response body until it is dropped. This may exceed the limits, because the request
     /// has already taken effect; further requests are then rejected.
     pub(crate) fn attach(self, body: Bytes) -> Bytes {
@@ -89,7 +116,8 @@ impl MemoryShare {
 
 impl MemoryPool {
     pub(crate) fn new(capacity: usize) -> Arc<Self> {
-        Arc::new(Self { capacity, usage: Mutex::default() })
+        let read_ahead = Arc::new(Semaphore::new(capacity / READ_AHEAD_DIVISOR));
+        Arc::new(Self { capacity, usage: Mutex::default(), read_ahead })
     }
 
     /// Caps the charge for a request, so that any single one can complete.
@@ -102,10 +130,14 @@ impl MemoryPool {
         principal: &Principal,
         body_bytes: usize,
     ) -> Result<Reservation, ApiError> {
-        let (pool, principal) = (Arc::clone(self), principal.clone());
-        let mut reservation = Reservation { pool, principal, bytes: 0 };
+        let mut reservation = self.empty(principal);
         reservation.grow_to(body_bytes)?;
         Ok(reservation)
+    }
+
+    fn empty(self: &Arc<Self>, principal: &Principal) -> Reservation {
+        let (pool, principal) = (Arc::clone(self), principal.clone());
+        Reservation { pool, principal, bytes: 0, _read_ahead: None }
     }
 }
 
@@ -203,6 +235,21 @@ mod tests {
         assert!(share().retain(300 << 10).is_err());
         drop(retained);
         assert!(share().retain(300 << 10).is_ok());
+    }
+
+    #[test]
+    fn read_ahead_counts_and_leaves_room_for_requests() {
+        let pool = MemoryPool::new(1 << 20);
+        let share = MemoryShare::new(pool.reserve(&Principal::user("a"), 0).ok()).detach();
+        let used = || pool.usage.lock().unwrap().total;
+        assert_eq!(used(), 0);
+        let held = share.read_ahead(100 << 10).unwrap();
+        assert_eq!(used(), 108 << 10);
+        assert!(share.read_ahead(20 << 10).is_none());
+        drop(held);
+        assert!(share.read_ahead(120 << 10).is_some());
+        let _request = pool.reserve(&Principal::user("a"), 500 << 10).unwrap();
+        assert!(share.read_ahead(1).is_none());
     }
 
     #[test]

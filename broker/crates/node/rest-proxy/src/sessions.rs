@@ -1,11 +1,13 @@
 //! Kafka clients, cached by principal, groups and client address. ACLs can depend on each.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use barnabas_client::cluster::Client;
+use barnabas_client::{ExclusiveConnection, PeerAddress};
 use barnabas_http_api::{ApiError, Caller, ClusterAccess};
 use barnabas_runtime::Unpoisoned;
 use tokio::time::Instant;
@@ -19,6 +21,16 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 const LIFETIME: Duration = Duration::from_secs(3600);
 const IDLE_FETCHERS_MAX: usize = 16;
 
+/// The connections of one reader that have no fetch in flight.
+#[derive(Default)]
+pub(crate) struct Connections(pub BTreeMap<PeerAddress, Box<ExclusiveConnection>>);
+
+impl fmt::Debug for Connections {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_set().entries(self.0.keys()).finish()
+    }
+}
+
 /// The clients of one caller. Each has its own connections, so that neither a long poll nor a
 /// throttled producer delays a heartbeat.
 #[derive(Debug)]
@@ -26,29 +38,45 @@ pub(crate) struct Session {
     /// For metadata, offsets and group requests.
     pub control: Client,
     pub producer: Client,
-    idle_fetchers: Mutex<Vec<Client>>,
+    /// Opens the connections of readers.
+    pub fetcher: OnceLock<Arc<Client>>,
+    idle_fetchers: Mutex<Vec<Connections>>,
+    fetches_throttled_until: Mutex<Option<Instant>>,
 }
 
 impl Session {
-    /// Takes an idle client for exclusive use. Fails while the caller's fetches are throttled.
-    pub(crate) fn take_fetcher(&self) -> Result<Option<Client>> {
-        let mut idle = self.idle_fetchers.lock().unpoisoned();
-        idle.iter().try_for_each(check_quota)?;
-        Ok(idle.pop())
+    /// Takes the connections of an earlier reader, if there are any.
+    pub(crate) fn take_connections(&self) -> Connections {
+        self.idle_fetchers.lock().unpoisoned().pop().unwrap_or_default()
     }
 
-    /// Keeps a client that has no request in flight.
-    pub(crate) fn return_fetcher(&self, client: Client) {
-        let mut idle = self.idle_fetchers.lock().unpoisoned();
-        idle.truncate(IDLE_FETCHERS_MAX - 1);
-        idle.push(client);
+    pub(crate) fn return_connections(&self, connections: Connections) {
+        if !connections.0.is_empty() {
+            let mut idle = self.idle_fetchers.lock().unpoisoned();
+            idle.truncate(IDLE_FETCHERS_MAX - 1);
+            idle.push(connections);
+        }
+    }
+
+    pub(crate) fn throttle_fetches(&self, time: Duration) {
+        let mut until = self.fetches_throttled_until.lock().unpoisoned();
+        *until = (*until).max(Some(Instant::now() + time));
+    }
+
+    /// Fails with 429 while a broker throttles the caller's fetches.
+    pub(crate) fn check_fetch_quota(&self) -> Result<()> {
+        check_throttle(*self.fetches_throttled_until.lock().unpoisoned())
     }
 }
 
 /// Fails with 429 while a broker throttles `client`.
 pub(crate) fn check_quota(client: &Client) -> Result<()> {
+    check_throttle(client.throttled_until())
+}
+
+fn check_throttle(until: Option<Instant>) -> Result<()> {
     let now = Instant::now();
-    match client.throttled_until() {
+    match until {
         Some(until) if until > now => Err(ApiError::throttled(until - now)),
         _ => Ok(()),
     }
@@ -84,8 +112,13 @@ impl Sessions {
             let oldest = entries.values().map(|entry| entry.used_at).min();
             entries.retain(|_, entry| Some(entry.used_at) != oldest);
         }
-        let (control, producer) = (cluster.client(caller), cluster.client(caller));
-        let session = Arc::new(Session { control, producer, idle_fetchers: Mutex::default() });
+        let session = Arc::new(Session {
+            control: cluster.client(caller),
+            producer: cluster.client(caller),
+            fetcher: OnceLock::new(),
+            idle_fetchers: Mutex::default(),
+            fetches_throttled_until: Mutex::default(),
+        });
         entries.insert(key, Entry { session: Arc::clone(&session), created_at: now, used_at: now });
         session
     }

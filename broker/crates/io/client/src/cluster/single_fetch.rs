@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use barnabas_wire::VersionRange;
-use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
+use barnabas_wire::api::{FetchRequest, FetchResponse};
+use futures::FutureExt;
 
 use super::error::{Rejection, Result};
 use super::{Client, Isolation, Partition};
-use crate::PeerAddress;
+use crate::{ExclusiveConnection, PeerAddress};
 
 /// Later versions identify topics by ID.
 const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
@@ -48,6 +49,10 @@ impl FetchOptions {
             is_leader_only: false,
         }
     }
+
+    const fn versions(&self) -> VersionRange {
+        if self.is_leader_only { LEADER_VERSIONS } else { VERSIONS }
+    }
 }
 
 impl Client {
@@ -58,19 +63,48 @@ impl Client {
         positions: Vec<(Partition, i64)>,
         options: FetchOptions,
     ) -> Result<FetchedPartitions> {
-        let Some(((first_topic, _), _)) = positions.first() else { return Ok(Vec::new()) };
-        let versions = if options.is_leader_only { LEADER_VERSIONS } else { VERSIONS };
-        let timeout = options.timeout.unwrap_or(self.config.request_timeout);
-        let request = request(&positions, options);
-        let response = Box::pin(self.send_with_timeout(leader, versions, request, timeout)).await?;
-        Rejection::check(first_topic, response.error_code, None)?;
-        let mut fetched = Vec::new();
-        for topic in response.responses {
-            let key = |data: &PartitionData| (topic.topic.clone(), data.partition_index);
-            fetched.extend(topic.partitions.into_iter().map(|data| (key(&data), data)));
+        if positions.is_empty() {
+            return Ok(Vec::new());
         }
-        Ok(fetched)
+        let timeout = options.timeout.unwrap_or(self.config.request_timeout);
+        let (versions, request) = (options.versions(), request(&positions, options));
+        let response = Box::pin(self.send_with_timeout(leader, versions, request, timeout)).await?;
+        partitions(&positions, response)
     }
+
+    /// Like [`Client::fetch`], on a connection from [`Client::exclusive`]. Dropping the future
+    /// closes the connection, which ends the leader's wait. Also returns the time for which a quota
+    /// throttles the connection.
+    pub async fn fetch_on(
+        &self,
+        connection: &mut ExclusiveConnection,
+        leader: &PeerAddress,
+        positions: &[(Partition, i64)],
+        options: FetchOptions,
+    ) -> Result<(FetchedPartitions, Duration)> {
+        // Notices if the leader has closed the connection since the last fetch.
+        connection.idle().now_or_never();
+        let timeout = options.timeout.unwrap_or(self.config.request_timeout);
+        let request = request(positions, options);
+        let response = Box::pin(connection.call(options.versions(), &request, timeout)).await;
+        let response = response.map_err(|error| self.classify(leader, error, timeout))?;
+        let throttle = Duration::from_millis(response.throttle_time_ms.try_into().unwrap_or(0));
+        Ok((partitions(positions, response)?, throttle))
+    }
+}
+
+fn partitions(
+    positions: &[(Partition, i64)],
+    response: FetchResponse,
+) -> Result<FetchedPartitions> {
+    let first_topic = positions.first().map_or("", |((topic, _), _)| topic);
+    Rejection::check(first_topic, response.error_code, None)?;
+    let mut fetched = Vec::new();
+    for topic in response.responses {
+        let key = |data: &PartitionData| (topic.topic.clone(), data.partition_index);
+        fetched.extend(topic.partitions.into_iter().map(|data| (key(&data), data)));
+    }
+    Ok(fetched)
 }
 
 fn request(positions: &[(Partition, i64)], options: FetchOptions) -> FetchRequest {

@@ -14,12 +14,14 @@ use super::positions::{Positions, Receipt};
 use super::settings::Settings;
 use crate::context::Context;
 use crate::error::{INSTANCE_NOT_FOUND, Result};
-use crate::read::{Page, Reader};
+use crate::read::{Fetcher, Page, Reader};
 
 /// How long a request waits to learn whether the previous response was written.
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// After this time, an unwritten response counts as cut off: its broker may have stopped.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the fetches of a poll are kept for the next one.
+const FETCHER_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Each principal has its own namespace of instances.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +41,8 @@ pub(super) struct Instance {
     /// Locked separately, so that confirming a delivery never waits for the group coordinator.
     positions: Arc<Mutex<Positions>>,
     membership: AsyncMutex<Membership>,
+    /// The fetches of the last poll, and its end. A running poll has taken them.
+    fetcher: Mutex<Option<(Fetcher, Instant)>>,
     used_at: Mutex<Instant>,
     is_closed: AtomicBool,
     /// Locked after `positions`.
@@ -60,6 +64,7 @@ impl Instance {
             settings,
             positions,
             membership,
+            fetcher: Mutex::default(),
             used_at,
             is_closed,
             write_started_at,
@@ -115,6 +120,10 @@ impl Instance {
 
     /// Sends a heartbeat if one is due, and returns the time since the last use.
     pub(super) async fn keep_alive(&self) -> Duration {
+        let epoch = self.positions().epoch();
+        self.fetcher.lock().unpoisoned().take_if(|(fetcher, since)| {
+            fetcher.epoch() != epoch || since.elapsed() >= FETCHER_IDLE_TIMEOUT
+        });
         let Ok(mut membership) = self.membership.try_lock() else {
             self.touch();
             return Duration::ZERO;
@@ -134,14 +143,16 @@ impl Instance {
         let options = self.settings.read.with_query(&ctx.request.parameters()?)?;
         self.positions().acknowledge();
         self.membership(ctx).await?.commit_automatically().await;
-        let mut reader = Reader::new(ctx, options)?;
+        ctx.session.check_fetch_quota()?;
+        let fetcher = self.fetcher.lock().unpoisoned().take().map(|(fetcher, _)| fetcher);
+        let mut reader = Reader::for_poll(ctx, options, fetcher);
         let mut page_version = None;
         let version = loop {
             self.membership(ctx).await?.prepare_fetch().await?;
             let version = {
                 let positions = self.positions();
                 if page_version.replace(positions.version()) != page_version {
-                    reader.page = Page::starting_at(positions.delivered());
+                    reader.start_at(positions.delivered(), positions.epoch());
                 }
                 positions.version()
             };
@@ -159,7 +170,9 @@ impl Instance {
                 break version;
             }
         };
-        let (page, before) = (reader.finish()?, self.positions().delivered());
+        let (page, fetcher) = reader.finish()?;
+        *self.fetcher.lock().unpoisoned() = Some((fetcher, Instant::now()));
+        let before = self.positions().delivered();
         let mut moved = page.positions.clone();
         moved.retain(|partition, offset| before.get(partition) != Some(offset));
         let starts = before.into_iter().filter(|(it, _)| moved.contains_key(it)).collect();

@@ -33,6 +33,8 @@ pub(super) struct Positions {
     partitions: BTreeMap<Partition, Position>,
     /// Changes with every position, which invalidates polls in progress.
     version: u64,
+    /// Changes with every seek and reassignment, which invalidates the fetches of earlier polls.
+    epoch: u64,
     /// Whether the client may still be processing its last records.
     is_processing: bool,
     /// The confirmed poll whose response is not known to be written. Implies `is_processing`.
@@ -45,6 +47,7 @@ impl Positions {
         Self {
             partitions: BTreeMap::new(),
             version: version.into(),
+            epoch: 0,
             is_processing: false,
             unwritten: None,
         }
@@ -52,6 +55,10 @@ impl Positions {
 
     pub(super) fn version(&self) -> u64 {
         self.version
+    }
+
+    pub(super) fn epoch(&self) -> u64 {
+        self.epoch
     }
 
     pub(super) fn assigned(&self) -> Vec<Partition> {
@@ -95,7 +102,10 @@ impl Positions {
             let position = before.get(&partition).copied().unwrap_or_default();
             self.partitions.insert(partition, position);
         }
-        self.version += u64::from(!before.keys().eq(self.partitions.keys()));
+        if !before.keys().eq(self.partitions.keys()) {
+            self.version += 1;
+            self.epoch += 1;
+        }
     }
 
     pub(super) fn seek(&mut self, offsets: impl IntoIterator<Item = (Partition, i64)>) {
@@ -103,6 +113,7 @@ impl Positions {
             if let Some(position) = self.partitions.get_mut(&partition) {
                 position.next = Some(offset);
                 self.version += 1;
+                self.epoch += 1;
                 position.sought_at = self.version;
             }
         }
@@ -224,6 +235,22 @@ mod tests {
             assert!(!positions.confirm(receipt));
             assert_eq!(positions.delivered(), before);
         }
+    }
+
+    #[test]
+    fn only_seeks_and_reassignments_start_an_epoch() {
+        let changes: [fn(&mut Positions); 4] = [
+            |it| assert!(it.confirm(poll(it, 3))),
+            |it| it.assign([partition()]),
+            |it| it.seek([(partition(), 0)]),
+            |it| it.assign([]),
+        ];
+        let starts_epoch = changes.map(|change| {
+            let mut positions = at_start();
+            change(&mut positions);
+            positions.epoch() != at_start().epoch()
+        });
+        assert_eq!(starts_epoch, [false, false, true, true]);
     }
 
     #[test]

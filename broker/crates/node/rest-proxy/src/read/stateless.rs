@@ -30,7 +30,8 @@ pub(crate) async fn by_offset(ctx: Context<'_>, topic: &str, index: i32) -> Resu
         let timestamps = [(partition.clone(), timestamp(start)?)].into();
         metadata::offsets_at(&ctx.session.control, &timestamps, isolation).await?
     };
-    let mut reader = Reader::new(ctx, options)?;
+    ctx.session.check_fetch_quota()?;
+    let mut reader = Reader::new(ctx, options);
     reader.page = Page::starting_at(positions);
     let round = loop {
         let round = reader.round().await?;
@@ -38,7 +39,7 @@ pub(crate) async fn by_offset(ctx: Context<'_>, topic: &str, index: i32) -> Resu
             break round;
         }
     };
-    let page = reader.finish()?;
+    let (page, _) = reader.finish()?;
     if !round.out_of_range.is_empty() {
         let message = format!(
             "The offset is out of range. /topics/{topic}/partitions/{index}/offsets has the range."
