@@ -16,7 +16,7 @@ mod survey;
 pub use batches::BatchSummary;
 pub use cursor::{CopyStep, Cursor, LocalLog, RangeStep, SourceRange};
 pub use fault::Fault;
-pub use lanes::{lane_of, partition_max_bytes, response_max_bytes};
+pub use lanes::{Pace, lane_of, partition_max_bytes, response_max_bytes};
 pub use progress::Progress;
 pub use retention::{RETENTION_KEYS, keeps_no_longer};
 pub use survey::{SourceLeader, Survey, check_cluster, check_topic, rejection};

@@ -1,4 +1,4 @@
-//! Spreads partitions and memory over a link's connections.
+//! Spreads partitions and memory over a link's connections, and paces their fetches.
 
 use barnabas_wire::Uuid;
 
@@ -9,6 +9,27 @@ const IN_FLIGHT_BYTES: u64 = 16 << 20;
 const RESPONSE_MIN_BYTES: u64 = 64 << 10;
 const RESPONSE_MAX_BYTES: u64 = 4 << 20;
 const PARTITION_MIN_BYTES: i32 = 1 << 20;
+/// The shortest average time between the fetches of a lane that has caught up.
+const FETCH_INTERVAL_MS: i64 = 2;
+/// The time for which a lane saves up unused fetches.
+const BURST_MS: i64 = 50;
+
+/// Limits the fetch rate of a lane that has caught up, because fewer, larger appends cost less CPU.
+/// A minimum time between fetches would also delay each batch that closely follows another, which
+/// determines the tail of the lag even at a low rate.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Pace {
+    due_ms: Option<i64>,
+}
+
+impl Pace {
+    /// Counts a fetch, and returns the pause before the next one.
+    pub fn pause_ms(&mut self, now_ms: i64) -> i64 {
+        let due_ms = self.due_ms.unwrap_or(i64::MIN).max(now_ms - BURST_MS) + FETCH_INTERVAL_MS;
+        self.due_ms = Some(due_ms);
+        (due_ms - now_ms).max(0)
+    }
+}
 
 /// Selects one of the connections to a partition's source leader.
 #[must_use]
@@ -52,6 +73,21 @@ mod tests {
         assert_eq!(response_max_bytes(1, None), 4 << 20);
         assert_eq!(response_max_bytes(32, None), 512 << 10);
         assert_eq!(response_max_bytes(4, Some(4_000)), 1_000);
+    }
+
+    #[test]
+    fn pauses_only_above_the_average_rate() {
+        let mut pace = Pace::default();
+        for now_ms in (0..1_000).step_by(25) {
+            assert_eq!([now_ms; 10].map(|ms| pace.pause_ms(ms)), [0; 10]);
+        }
+        let (mut now_ms, mut fetches) = (60_000, 0);
+        while now_ms < 61_000 {
+            let pause_ms = pace.pause_ms(now_ms);
+            assert!(pause_ms <= FETCH_INTERVAL_MS);
+            (now_ms, fetches) = (now_ms + pause_ms, fetches + 1);
+        }
+        assert_eq!(fetches, 525);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use barnabas_link_core::copy::{Cursor, Fault, LocalLog};
+use barnabas_link_core::copy::{Cursor, Fault, LocalLog, Pace};
 use barnabas_metadata::link::{Problem, Reason, TopicAccess};
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_replication::{Backoff, Fetcher, FetcherRequest, LeaderEpoch, SessionFailure};
@@ -24,9 +24,6 @@ use super::state::CopierState;
 const BACKOFF: Backoff = Backoff { first_ms: 50, longest_ms: 1_000 };
 const WAIT_MIN_MS: i64 = 2;
 const WAIT_MAX_MS: i64 = 500;
-/// The minimum time between the fetches of a lane that has caught up. Fewer, larger appends cost
-/// less CPU.
-const FETCH_INTERVAL_MS: i64 = 25;
 /// How often the progress of partitions that incremental responses omit is refreshed.
 const SWEEP_INTERVAL_MS: i64 = 250;
 
@@ -68,6 +65,7 @@ pub(super) struct Lane {
     /// The first partition with records in the latest response that had any.
     first_served: Option<PartitionKey>,
     max_bytes: i32,
+    pace: Pace,
     sent_ms: i64,
     next_sweep_ms: i64,
 }
@@ -93,6 +91,7 @@ impl Lane {
             last_wait_ms: 0,
             first_served: None,
             max_bytes: 0,
+            pace: Pace::default(),
             sent_ms: 0,
             next_sweep_ms: i64::MIN,
         }
@@ -163,8 +162,8 @@ impl Lane {
         if quota_ms <= 0 {
             self.sweep();
         }
-        let early_ms = self.sent_ms + FETCH_INTERVAL_MS - self.state.now_ms();
-        sleep_ms(quota_ms.max(if is_behind { 0 } else { early_ms })).await;
+        let pause_ms = if is_behind { 0 } else { self.pace.pause_ms(self.state.now_ms()) };
+        sleep_ms(quota_ms.max(pause_ms)).await;
         if bytes > 0 {
             throttle(&self.state, bytes).await;
         }
