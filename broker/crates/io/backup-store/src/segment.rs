@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use barnabas_objects::Bucket;
+use barnabas_objects::{Bucket, PartBuffers};
 use barnabas_records::crc::Crc32c;
 use barnabas_records::{BatchHeader, Batches};
 use barnabas_tiering::RemoteSegment;
@@ -23,6 +23,7 @@ pub struct SegmentReader {
     expected_crc: u32,
     /// The bytes that are downloaded but not returned yet.
     pending: Bytes,
+    buffers: PartBuffers,
 }
 
 impl SegmentReader {
@@ -36,6 +37,7 @@ impl SegmentReader {
             crc: Crc32c::default(),
             expected_crc: segment.log_crc,
             pending: Bytes::new(),
+            buffers: PartBuffers::default(),
         }
     }
 
@@ -44,7 +46,8 @@ impl SegmentReader {
         while !self.unread.is_empty() {
             let Range { start, end } = self.unread;
             let range = start..end.min(start.saturating_add(DOWNLOAD_BYTES));
-            let bytes = store.get_range(&self.key, range).await?;
+            let bytes = store.get_range_into(&self.key, range, self.buffers.take()).await?;
+            self.buffers.track(&bytes);
             let batches = self.accept(&bytes).map_err(|it| ReadError::corrupt(&self.key, it))?;
             if !batches.is_empty() {
                 return Ok(Some(batches));
@@ -114,6 +117,7 @@ mod tests {
             crc: Crc32c::default(),
             expected_crc: crc32c(bytes),
             pending: Bytes::new(),
+            buffers: PartBuffers::default(),
         };
         let runs: Option<Vec<_>> = bytes.chunks(step).map(|it| reader.accept(it).ok()).collect();
         Some(runs?.concat())

@@ -64,12 +64,23 @@ impl Bucket {
 
     /// Reads exactly `range`, and fails if the object ends earlier.
     pub async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        self.get_range_into(key, range, Vec::new()).await
+    }
+
+    /// Like [`Bucket::get_range`], but may overwrite `buffer` instead of allocating.
+    pub async fn get_range_into(
+        &self,
+        key: &str,
+        range: Range<u64>,
+        buffer: Vec<u8>,
+    ) -> Result<Bytes, StoreError> {
         key::check(key)?;
         if range.is_empty() {
             return Ok(Bytes::new());
         }
         let (length, end) = (check_read_size(key, range.end - range.start)?, range.end);
-        let bytes = self.requests.run(Operation::Get, self.store.get_range(key, range)).await?;
+        let reply = self.store.get_range_into(key, range, buffer);
+        let bytes = self.requests.run(Operation::Get, reply).await?;
         if bytes.len() != length {
             return Err(StoreError::Invalid(format!("object {key} is shorter than {end} bytes")));
         }

@@ -85,7 +85,18 @@ impl ObjectStore for DirectoryStore {
     }
 
     fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes> {
-        self.run(key, move |root, key| files::read(&root.join(key), &range).map(Bytes::from))
+        self.get_range_into(key, range, Vec::new())
+    }
+
+    fn get_range_into<'a>(
+        &'a self,
+        key: &'a str,
+        range: Range<u64>,
+        buffer: Vec<u8>,
+    ) -> Reply<'a, Bytes> {
+        self.run(key, move |root, key| {
+            files::read(&root.join(key), &range, buffer).map(Bytes::from)
+        })
     }
 
     fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64> {

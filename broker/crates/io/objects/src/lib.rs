@@ -7,6 +7,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
 mod bucket;
+mod buffers;
 mod directory;
 mod error;
 mod key;
@@ -21,6 +22,7 @@ mod writer;
 mod tests;
 
 pub use bucket::Bucket;
+pub use buffers::PartBuffers;
 pub use directory::{DirectoryStore, LocalStores};
 pub use error::StoreError;
 pub use memory::MemoryStore;

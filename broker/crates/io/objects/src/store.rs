@@ -69,6 +69,16 @@ pub trait ObjectStore: Debug + Send + Sync {
     /// Reads a non-empty range. Returns fewer bytes, or fails, if the object ends earlier.
     fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes>;
 
+    /// Like [`ObjectStore::get_range`], but may overwrite `buffer` instead of allocating.
+    fn get_range_into<'a>(
+        &'a self,
+        key: &'a str,
+        range: Range<u64>,
+        _buffer: Vec<u8>,
+    ) -> Reply<'a, Bytes> {
+        self.get_range(key, range)
+    }
+
     /// Returns an object's size.
     fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64>;
 

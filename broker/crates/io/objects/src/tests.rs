@@ -151,6 +151,25 @@ async fn writer_publishes_only_when_finished() {
     }
 }
 
+#[tokio::test]
+async fn download_reuses_only_parts_that_are_no_longer_in_use() {
+    let dir = TempDir::new().unwrap();
+    let (bucket, mut buffers) = (directory(&dir), PartBuffers::default());
+    bucket.put("a", "abcdefgh".into(), Condition::None).await.unwrap();
+    let mut read = async |range| {
+        let part = bucket.get_range_into("a", range, buffers.take()).await.unwrap();
+        buffers.track(&part);
+        part
+    };
+    let (first, second) = (read(0..3).await, read(3..6).await);
+    assert_eq!([&first, &second], ["abc", "def"]);
+    let address = first.as_ptr();
+    drop(first);
+    let third = read(6..8).await;
+    assert_eq!([&second, &third], ["def", "gh"]);
+    assert_eq!(third.as_ptr(), address);
+}
+
 #[tokio::test(start_paused = true)]
 async fn writer_cannot_finish_after_a_timeout() {
     let bucket = bucket(Defective(MemoryStore::default(), |_| false));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_objects::{Condition, PART_BYTES};
+use barnabas_objects::{Condition, PART_BYTES, PartBuffers};
 use barnabas_records::crc::{Crc32c, crc32c};
 use barnabas_runtime::machine;
 use barnabas_storage::{LogSlice, SliceIndex};
@@ -33,10 +33,19 @@ impl ClusterBucket {
         segment: &RemoteSegment,
         range: Range<u64>,
     ) -> Result<Bytes, BucketError> {
+        self.read_range_into(segment, range, Vec::new()).await
+    }
+
+    async fn read_range_into(
+        &self,
+        segment: &RemoteSegment,
+        range: Range<u64>,
+        buffer: Vec<u8>,
+    ) -> Result<Bytes, BucketError> {
         let store = self.store_of(segment)?;
         let start = segment.log_range().start;
         let range = start.saturating_add(range.start)..start.saturating_add(range.end);
-        Ok(store.get_range(&segment.log_key(), range).await?)
+        Ok(store.get_range_into(&segment.log_key(), range, buffer).await?)
     }
 
     /// Uploads a slice within the copy quota, with one part in memory. Before committing the
@@ -49,9 +58,9 @@ impl ClusterBucket {
     ) -> Result<RemoteSegment, BucketError> {
         let (store, index) = (self.store()?, &slice.index);
         let (segment, encoded) = self.describe(partition, committer, index)?;
-        let read = |range: Range<u64>| {
+        let read = |range: Range<u64>, buffer| {
             let slice = Arc::clone(slice);
-            let part = self.blocking(move || slice.read(range.start, PART_BYTES));
+            let part = self.blocking(move || slice.read_into(range.start, PART_BYTES, buffer));
             async move { part.await?.map_err(BucketError::local) }
         };
         let log_crc = match self.write_object(&segment.log_key(), index.size, read).await {
@@ -90,7 +99,7 @@ impl ClusterBucket {
 
     /// Uploads a pack within the copy quota.
     pub async fn upload_pack(&self, key: &str, content: &Bytes) -> Result<(), BucketError> {
-        let read = |range: Range<u64>| {
+        let read = |range: Range<u64>, _| {
             std::future::ready(Ok(content.slice(range.start as usize..range.end as usize)))
         };
         self.write_object(key, content.len() as u64, read).await.map(drop)
@@ -106,7 +115,7 @@ impl ClusterBucket {
         let store = self.store()?;
         let id = self.new_id(partition, segment.base_offset, committer);
         let index = self.index_bytes(segment).await?;
-        let read = |range| self.read_range(segment, range);
+        let read = |range, buffer| self.read_range_into(segment, range, buffer);
         let key = id.key(ObjectKind::Log);
         if self.write_object(&key, segment.log_bytes, read).await? != segment.log_crc {
             return Err(BucketError::corrupt(&segment.log_key(), CHECKSUM_MISMATCH));
@@ -115,19 +124,21 @@ impl ClusterBucket {
         Ok(RemoteSegment { id, pack: None, ..segment.clone() })
     }
 
-    /// Writes an object of `size` bytes from the parts that `read` returns. Returns its CRC.
-    async fn write_object<F: Future<Output = Result<Bytes, BucketError>>>(
+    /// Writes an object of `size` bytes from the parts that `read` returns, preferably in the
+    /// buffer that it gets. Returns the object's CRC.
+    pub(crate) async fn write_object<F: Future<Output = Result<Bytes, BucketError>>>(
         &self,
         key: &str,
         size: u64,
-        read: impl Fn(Range<u64>) -> F,
+        read: impl Fn(Range<u64>, Vec<u8>) -> F,
     ) -> Result<u32, BucketError> {
         let mut writer = self.store()?.writer(key)?;
-        let mut crc = Crc32c::default();
+        let (mut crc, mut buffers) = (Crc32c::default(), PartBuffers::default());
         for start in (0..size).step_by(PART_BYTES) {
             let end = size.min(start + PART_BYTES as u64);
             self.quota.acquire(end - start, self.clock.as_ref()).await;
-            let part = read(start..end).await?;
+            let part = read(start..end, buffers.take()).await?;
+            buffers.track(&part);
             // Hashing a part would delay the requests that share this thread.
             let hashed = part.clone();
             let hash = move || {

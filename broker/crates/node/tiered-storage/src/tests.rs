@@ -5,7 +5,9 @@ mod history;
 mod stalls;
 mod store;
 
+use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use barnabas_metadata::Image;
@@ -13,7 +15,7 @@ use barnabas_metadata::record::{
     BrokerFeature, ControllerFeature, RegisterBrokerRecord, RegisterControllerRecord,
     UnregisterBrokerRecord,
 };
-use barnabas_objects::{Condition, ObjectStore};
+use barnabas_objects::{Condition, ObjectStore, PART_BYTES};
 use barnabas_partitions::{Intervals, maintain};
 use barnabas_runtime::machine;
 use barnabas_storage::{ExportRequest, SliceIndex};
@@ -54,6 +56,26 @@ fn idle_partition_makes_no_requests() {
                 "{name}"
             );
         }
+    });
+}
+
+#[test]
+fn upload_reads_all_parts_into_one_buffer() {
+    simulate(|store| async move {
+        let (broker, allocations) = (tiered(&store).await, AtomicUsize::new(0));
+        let read = |range: Range<u64>, mut buffer: Vec<u8>| {
+            if buffer.is_empty() {
+                allocations.fetch_add(1, Ordering::Relaxed);
+                buffer = vec![0; PART_BYTES];
+            }
+            buffer.truncate((range.end - range.start) as usize);
+            buffer[0] = (range.start / PART_BYTES as u64) as u8 + 1;
+            std::future::ready(Ok(buffer.into()))
+        };
+        broker.bucket.write_object("large", 2 * PART_BYTES as u64 + 1, read).await.unwrap();
+        assert_eq!(allocations.into_inner(), 1);
+        let stored = store.get("large").await.unwrap().bytes;
+        assert_eq!(Vec::from_iter(stored.chunks(PART_BYTES).map(|part| part[0])), [1, 2, 3]);
     });
 }
 

@@ -74,10 +74,10 @@ pub(super) fn size(path: &Path) -> io::Result<u64> {
     if metadata.is_file() { Ok(metadata.len()) } else { Err(ErrorKind::NotFound.into()) }
 }
 
-pub(super) fn read(path: &Path, range: &Range<u64>) -> io::Result<Vec<u8>> {
+pub(super) fn read(path: &Path, range: &Range<u64>, mut bytes: Vec<u8>) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let length = range.end.min(file.metadata()?.len()).saturating_sub(range.start);
-    let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
+    bytes.resize(usize::try_from(length).map_err(io::Error::other)?, 0);
     file.read_exact_at(&mut bytes, range.start)?;
     Ok(bytes)
 }

@@ -62,17 +62,32 @@ impl LogSlice {
     ///
     /// Fails on a disk error, and may fail after a truncation.
     pub fn read(&self, position: u64, max: usize) -> Result<Bytes, DiskError> {
-        let (mut skip, mut left) = (usize::try_from(position).unwrap_or(usize::MAX), max);
-        let mut parts = Vec::new();
+        self.read_into(position, max, Vec::new())
+    }
+
+    /// Like [`LogSlice::read`], but overwrites `buffer` instead of allocating.
+    ///
+    /// # Errors
+    ///
+    /// See [`LogSlice::read`].
+    pub fn read_into(
+        &self,
+        position: u64,
+        max: usize,
+        mut buffer: Vec<u8>,
+    ) -> Result<Bytes, DiskError> {
+        let (mut skip, mut filled) = (usize::try_from(position).unwrap_or(usize::MAX), 0);
+        let size: usize = self.ranges.iter().map(FileRange::len).sum();
+        buffer.resize(size.saturating_sub(skip).min(max), 0);
         for range in &self.ranges {
-            let part = range.slice(skip, left);
+            let part = range.slice(skip, buffer.len() - filled);
             skip = skip.saturating_sub(range.len());
-            left -= part.len();
             if !part.is_empty() {
-                parts.push(part.read()?);
+                part.read_into(&mut buffer[filled..filled + part.len()])?;
+                filled += part.len();
             }
         }
-        Ok(if let [only] = &parts[..] { only.clone() } else { parts.concat().into() })
+        Ok(buffer.into())
     }
 }
 

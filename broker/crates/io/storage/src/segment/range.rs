@@ -161,7 +161,30 @@ impl FileRange {
     /// Fails on a disk error or if the file is shorter than it was.
     pub fn read(&self) -> Result<Bytes, DiskError> {
         self.forget_verified();
-        self.read_with(if self.origin().is_some() { ReadMode::Exact } else { ReadMode::Sequential })
+        self.read_with(self.blocking_mode())
+    }
+
+    /// Like [`FileRange::read`], into a buffer of the range's length.
+    pub(crate) fn read_into(&self, buffer: &mut [u8]) -> Result<(), DiskError> {
+        self.forget_verified();
+        self.fill(self.blocking_mode(), buffer)
+    }
+
+    fn blocking_mode(&self) -> ReadMode {
+        if self.origin().is_some() { ReadMode::Exact } else { ReadMode::Sequential }
+    }
+
+    fn fill(&self, mode: ReadMode, buffer: &mut [u8]) -> Result<(), DiskError> {
+        match &self.source {
+            Source::File(file, _) => {
+                if read_full_with(mode, file.as_ref(), buffer, self.position)? < self.len {
+                    let source = ErrorKind::UnexpectedEof.into();
+                    return Err(DiskError::new("read", file.path(), source));
+                }
+            }
+            Source::Memory(bytes) => buffer.copy_from_slice(bytes),
+        }
+        Ok(())
     }
 
     /// Reads the bytes into memory, for a caller that verifies them or has just done so.
@@ -170,15 +193,11 @@ impl FileRange {
     ///
     /// See [`FileRange::read`] and [`ReadMode::Cached`].
     pub fn read_with(&self, mode: ReadMode) -> Result<Bytes, DiskError> {
-        let file = match &self.source {
-            Source::File(file, _) => file,
-            Source::Memory(bytes) => return Ok(bytes.clone()),
-        };
-        let mut buffer = vec![0; self.len];
-        if read_full_with(mode, file.as_ref(), &mut buffer, self.position)? < self.len {
-            let source = ErrorKind::UnexpectedEof.into();
-            return Err(DiskError::new("read", file.path(), source));
+        if let Source::Memory(bytes) = &self.source {
+            return Ok(bytes.clone());
         }
+        let mut buffer = vec![0; self.len];
+        self.fill(mode, &mut buffer)?;
         Ok(buffer.into())
     }
 
