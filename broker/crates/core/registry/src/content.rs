@@ -54,6 +54,8 @@ pub struct Content {
     pub(crate) stored_guid: Option<Guid>,
     /// The hash of the normalized text, computed on demand; `None` if the text does not parse.
     pub(crate) normalized_hash: OnceLock<Option<Guid>>,
+    /// A sum over the bytes of the text in any order, computed on demand.
+    pub(crate) checksum: OnceLock<u64>,
 }
 
 impl Content {
@@ -85,6 +87,20 @@ impl Content {
         self.stored_guid.unwrap_or_else(|| {
             if self.is_imported { self.confluent_guid(&ENABLE_AT) } else { self.legacy_guid() }
         })
+    }
+
+    /// Whether the texts may differ only in the order of their bytes. Rules out most versions of a
+    /// subject without reading them.
+    pub(crate) fn may_be_permutation(&self, other: &Self) -> bool {
+        let checksum = |it: &Self| {
+            *it.checksum.get_or_init(|| it.text.bytes().map(|byte| u64::from(byte).pow(3)).sum())
+        };
+        self.text.len() == other.text.len() && checksum(self) == checksum(other)
+    }
+
+    /// Compares the texts, for searches among many versions with a long common prefix.
+    pub(crate) fn has_same_text(&self, other: &Self) -> bool {
+        self.may_be_permutation(other) && self.text == other.text
     }
 
     /// Every GUID that a record may carry for this content, possibly repeated.

@@ -66,7 +66,7 @@ impl Candidate {
         let (own, stored) = (&self.content, &entry.content);
         own.schema_type == stored.schema_type
             && own.references.len() == stored.references.len()
-            && (own.text == stored.text
+            && (own.has_same_text(stored)
                 || (stored.is_imported && self.is_reprint(image, parser, entry)))
             && targets(image, entry, own) == targets(image, entry, stored)
     }
@@ -74,12 +74,9 @@ impl Candidate {
     /// Whether two Avro schemas differ only in the order of their properties.
     fn is_reordered(&self, image: &Image, parser: &dyn Parser, entry: &Entry) -> bool {
         let (own, stored) = (&self.content, &entry.content);
-        // Independent of order. It rules out most versions without parsing them.
-        let checksum = |text: &str| text.bytes().map(|it| u64::from(it).pow(3)).sum::<u64>();
         own.is_avro()
             && stored.is_avro()
-            && own.text.len() == stored.text.len()
-            && checksum(&own.text) == checksum(&stored.text)
+            && own.may_be_permutation(stored)
             && targets(image, entry, own) == targets(image, entry, stored)
             && parser.parse(image, entry).is_ok_and(|it| it.is_equivalent(&self.schema))
     }

@@ -318,7 +318,7 @@ impl<'a> Registration<'a> {
             // The stored text needs no parsing, so it is found even if our parser rejects it.
             let verbatim = |wanted: &Content| {
                 eligible.iter().copied().find(|entry| {
-                    entry.content.text == wanted.text
+                    entry.content.has_same_text(wanted)
                         && entry.content.schema_type == wanted.schema_type
                         && entry.content.references == wanted.references
                 })

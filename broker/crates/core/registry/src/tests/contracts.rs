@@ -80,3 +80,14 @@ fn ignores_order_of_avro_properties_but_not_of_fields() {
     assert_eq!(registry.register("b", &record("ab")), Ok((2, 1)));
     assert_eq!(registry.register("b", &record("ba")), Ok((3, 2)));
 }
+
+#[test]
+fn search_computes_the_checksum_of_each_version_once() {
+    let mut registry = Registry::default();
+    for fields in ["A", "B", "C"] {
+        registry.register("a", &record(fields)).unwrap();
+    }
+    assert_eq!(registry.register("a", &record("A")), Ok((1, 1)));
+    let checksums = registry.image.versions("a").filter_map(|it| it.content.checksum.get());
+    assert_eq!(checksums.collect::<std::collections::BTreeSet<_>>().len(), 3);
+}
