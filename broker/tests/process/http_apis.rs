@@ -1,6 +1,7 @@
 //! The HTTP listeners: `dev --registry`, TLS and principals.
 
 mod console;
+mod produce;
 mod revocation;
 
 use std::fs;

@@ -57,6 +57,6 @@ pub use metadata::{Metadata, PROBE_TOPIC, Partition, metadata_request};
 pub use moves::{Moves, is_lagging};
 pub use offsets::{EARLIEST, Isolation, LATEST};
 pub use partitioner::Partitioner;
-pub use produce::Appended;
+pub use produce::{Appended, Delivery, Failure, Produced, Producer};
 pub use retry::retry;
 pub use single_fetch::{FetchOptions, FetchedPartitions};

@@ -18,6 +18,10 @@ pub trait ClusterAccess: Debug + Send + Sync {
     /// The cluster id.
     fn cluster_id(&self) -> String;
 
+    /// Whether each partition of a topic has a leader, by index, in this broker's current metadata.
+    /// `None` if there is no such topic. Checks no ACLs.
+    fn online_partitions(&self, topic: &str) -> Option<Vec<bool>>;
+
     /// Opens Kafka connections that act as `caller`. Connections to this broker stay in process.
     fn dialer(&self, caller: &Caller) -> Arc<dyn Dialer>;
 

@@ -199,6 +199,10 @@ impl ClusterAccess for Broker {
         "this".to_owned()
     }
 
+    fn online_partitions(&self, _: &str) -> Option<Vec<bool>> {
+        unreachable!("the registry has no Kafka client")
+    }
+
     fn dialer(&self, _: &Caller) -> Arc<dyn Dialer> {
         unreachable!("the registry has no Kafka client")
     }

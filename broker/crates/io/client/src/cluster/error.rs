@@ -13,7 +13,7 @@ use crate::PeerError;
 pub(super) type Result<T, E = ClientError> = std::result::Result<T, E>;
 
 /// A failed client operation.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub enum ClientError {
     /// The configuration has no bootstrap address.
     #[error("no bootstrap address is configured")]
@@ -143,7 +143,7 @@ impl ConnectionError {
 }
 
 /// An error code for a request or for one resource in it.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 #[error("{resource}: {code}{}{message}", if message.is_empty() { "" } else { ": " })]
 pub struct Rejection {
     /// The affected topic, partition, group or other resource.

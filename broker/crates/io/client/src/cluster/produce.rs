@@ -1,208 +1,240 @@
-//! Produces record batches to partition leaders.
+//! Produces record batches, with one request for all partitions of a leader.
 
+mod ids;
+mod queue;
+mod split;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use barnabas_records::{BatchHeader, EncodedBatch, ProducerFields, RecordBatch};
 use barnabas_runtime::Unpoisoned;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::api::produce::{PartitionProduceData, TopicProduceData};
-use barnabas_wire::api::{InitProducerIdRequest, ProduceRequest};
-use barnabas_wire::{ApiKey, ErrorCode};
 use bytes::Bytes;
-use tokio::time::{Instant, sleep, timeout};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::time::{Instant, sleep, sleep_until};
 
-use super::error::{ClientError, Rejection, Result};
-use super::retry::{RETRY_BACKOFF, RETRY_TIMEOUT};
-use super::sequences::Sequence;
-use super::{Client, retry};
-use crate::versions::stable_versions;
+use self::queue::Queue;
+pub use self::queue::{Appended, Delivery, Failure, Produced};
+use super::Client;
+use super::error::{ClientError, Result};
+use super::retry::RETRY_BACKOFF;
+use crate::PeerAddress;
 
-const ACKS_ALL: i16 = -1;
-/// How long [`Client::produce`] waits for a producer ID, which may need an active controller.
-const PRODUCER_ID_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long it then produces without an ID before it requests one again.
-const PRODUCER_ID_BACKOFF: Duration = Duration::from_secs(60);
+/// Java's default `max.request.size`, which any broker accepts. A larger batch is sent alone.
+const REQUEST_BYTES: usize = 1 << 20;
+/// How often a throttled producer checks whether its caller still waits.
+const THROTTLE_STEP: Duration = Duration::from_secs(1);
 
-/// The acknowledgement of a batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Appended {
-    /// The offset of the first record, or -1 if the leader did not report it.
-    pub base_offset: i64,
-    /// The timestamp of all records, if the topic uses `LogAppendTime`.
-    pub log_append_time_ms: Option<i64>,
+/// Partitions whose next batches may share a request.
+type Group<'q> = Vec<&'q mut Queue>;
+
+/// Writes to one topic, and learns which batches are too large for it.
+#[derive(Debug)]
+pub struct Producer<'a> {
+    client: &'a Client,
+    topic: &'a str,
+    delivery: Delivery,
+    /// The size of the smallest batch of several records that was rejected as too large.
+    rejected_bytes: AtomicUsize,
 }
 
 impl Client {
-    /// Sends a batch and waits for its acknowledgement, so `acks` must be 1 or -1 (all).
-    ///
-    /// With `acks=all` this is [`Client::produce_idempotent`], if the cluster grants a producer ID.
-    /// Otherwise delivery is at least once: timeouts and disconnects are not retried, but a broker
-    /// that loses leadership after the append returns an error that is.
+    /// Creates a producer. All producers of a client share its connections and producer IDs.
+    #[must_use]
+    pub fn producer<'a>(&'a self, topic: &'a str, delivery: Delivery) -> Producer<'a> {
+        Producer { client: self, topic, delivery, rejected_bytes: AtomicUsize::new(usize::MAX) }
+    }
+
+    /// Sends one batch with [`Delivery::Leader`] if `acks` is 1, or else with [`Delivery::All`].
     pub async fn produce(&self, topic: &str, index: i32, batch: Bytes, acks: i16) -> Result<()> {
-        if acks == ACKS_ALL && Box::pin(self.has_producer_id()).await {
-            let result = Box::pin(self.produce_idempotent(topic, index, &batch)).await;
-            match result.as_ref().err().and_then(ClientError::code) {
-                // Message formats before Kafka 0.11 have no producer fields.
-                Some(ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT) => {}
-                _ => return result.map(drop),
-            }
-        }
-        let attempt = || self.produce_once(topic, index, batch.clone(), acks);
-        retry(ClientError::is_transient, attempt).await.map(drop)
-    }
-
-    /// Sends one batch with `acks=all`, and stores it at most once however often it is retried.
-    /// Concurrent calls are not ordered. Cancellation does not affect later batches.
-    ///
-    /// # Errors
-    ///
-    /// [`ClientError::may_be_appended`] reports whether a failed batch may be in the log.
-    pub async fn produce_idempotent(
-        &self,
-        topic: &str,
-        index: i32,
-        batch: &Bytes,
-    ) -> Result<Appended> {
-        let rejection = |code, message| {
-            ClientError::from(Rejection { resource: format!("{topic}-{index}"), code, message })
-        };
-        let batch = RecordBatch::parse(batch)
-            .map_err(|error| rejection(ErrorCode::INVALID_RECORD, error.to_string()))?;
-        let deadline = Instant::now() + RETRY_TIMEOUT;
-        let (slot, mut sequence) = self.producers.acquire((topic.to_owned(), index)).await;
-        let mut fields = self.begin_batch(slot, &mut sequence).await?;
-        let mut is_in_doubt = false;
-        let error = loop {
-            let stamped = with_producer(&batch, fields);
-            let error = match self.produce_once(topic, index, stamped, ACKS_ALL).await {
-                Ok(appended) => {
-                    *sequence = Sequence::after_success(fields, batch.header.records_count);
-                    return Ok(appended);
-                }
-                Err(error) => error,
-            };
-            is_in_doubt |=
-                error.may_be_appended() || error.code() == Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
-            match error.code() {
-                _ if Instant::now() >= deadline => break error,
-                // The leader has lost the producer's earlier batches, and does not have this one.
-                Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID) => {
-                    match self.begin_batch(slot, &mut sequence).await {
-                        Ok(next) => fields = next,
-                        Err(error) => break error,
-                    }
-                }
-                _ if error.is_retriable() => {}
-                _ => break error,
-            }
-            sleep(RETRY_BACKOFF).await;
-        };
-        // Brokers validate before they deduplicate, and the rules can change between attempts.
-        if is_in_doubt && !error.may_be_appended() {
-            let message = format!("the batch was not acknowledged, and a retry failed: {error}");
-            return Err(rejection(ErrorCode::REQUEST_TIMED_OUT, message));
-        }
-        Err(error)
-    }
-
-    /// Returns the fields of the next batch, which counts as failed until it is acknowledged.
-    async fn begin_batch(&self, slot: usize, sequence: &mut Sequence) -> Result<ProducerFields> {
-        let fields = match *sequence {
-            Sequence::Next(fields) => fields,
-            Sequence::Unused => self.producer_id(slot).await?,
-            Sequence::Exhausted => self.init_producer_id().await?,
-        };
-        *sequence = Sequence::after_failure(fields);
-        Ok(fields)
-    }
-
-    /// Before Kafka 2.8, a producer ID requires the IdempotentWrite ACL.
-    async fn has_producer_id(&self) -> bool {
-        let unavailable_until = &self.producers.unavailable_until;
-        if unavailable_until.lock().unpoisoned().is_some_and(|until| Instant::now() < until) {
-            return false;
-        }
-        let has_id = matches!(timeout(PRODUCER_ID_TIMEOUT, self.producer_id(0)).await, Ok(Ok(_)));
-        if !has_id {
-            tracing::debug!("no producer ID is available; producing without idempotence");
-            *unavailable_until.lock().unpoisoned() = Some(Instant::now() + PRODUCER_ID_BACKOFF);
-        }
-        has_id
-    }
-
-    async fn producer_id(&self, slot: usize) -> Result<ProducerFields> {
-        self.producers.ids[slot].get_or_try_init(|| self.init_producer_id()).await.copied()
-    }
-
-    async fn init_producer_id(&self) -> Result<ProducerFields> {
-        let attempt = || async {
-            let request = InitProducerIdRequest {
-                transactional_id: None,
-                transaction_timeout_ms: i32::MAX,
-                ..InitProducerIdRequest::default()
-            };
-            let versions = stable_versions(ApiKey::InitProducerId);
-            let response = self.send_to_any(versions, request).await?;
-            Rejection::check("producer ID", response.error_code, None)?;
-            let (id, epoch) = (response.producer_id, response.producer_epoch);
-            Ok(ProducerFields { id, epoch, base_sequence: 0 })
-        };
-        Box::pin(retry(ClientError::is_retriable, attempt)).await
-    }
-
-    async fn produce_once(
-        &self,
-        topic: &str,
-        index: i32,
-        batch: Bytes,
-        acks: i16,
-    ) -> Result<Appended> {
-        let request = ProduceRequest {
-            transactional_id: None,
-            acks,
-            timeout_ms: self.config.operation_timeout_ms,
-            topic_data: vec![TopicProduceData {
-                name: topic.to_owned(),
-                partition_data: vec![PartitionProduceData { index, records: Some(batch) }],
-                ..TopicProduceData::default()
-            }],
-        };
-        let result = self.send_to_leader(topic, index, request).await;
-        result.inspect_err(|_| self.leaders.lock().unpoisoned().invalidate(topic, index))
-    }
-
-    async fn send_to_leader(
-        &self,
-        topic: &str,
-        index: i32,
-        request: ProduceRequest,
-    ) -> Result<Appended> {
-        let leader = self.leader(topic, index).await?;
-        let resource = format!("{topic}-{index}");
-        // Later versions identify topics by ID.
-        let response = match self.send_in(&leader, 3, 12, request).await {
-            // Nothing was sent, and another leader is likely to be elected soon.
-            Err(error @ ClientError::Unreachable(_)) => {
-                let code = ErrorCode::LEADER_NOT_AVAILABLE;
-                return Err(Rejection { resource, code, message: error.to_string() }.into());
-            }
-            response => response?,
-        };
-        let mut appended = Appended { base_offset: -1, log_append_time_ms: None };
-        for partition in response.responses.into_iter().flat_map(|it| it.partition_responses) {
-            // Some brokers acknowledge a retry with this code.
-            if partition.error_code != ErrorCode::DUPLICATE_SEQUENCE_NUMBER {
-                Rejection::check(&resource, partition.error_code, partition.error_message)
-                    .map_err(Rejection::by_leader)?;
-            }
-            let log_append_time_ms = Some(partition.log_append_time_ms).filter(|ms| *ms >= 0);
-            appended = Appended { base_offset: partition.base_offset, log_append_time_ms };
-        }
-        Ok(appended)
+        let delivery = if acks == 1 { Delivery::Leader } else { Delivery::All };
+        self.producer(topic, delivery).send_one(index, batch).await.map(drop)
     }
 }
 
-fn with_producer(batch: &RecordBatch, fields: ProducerFields) -> Bytes {
-    let ProducerFields { id: producer_id, epoch: producer_epoch, base_sequence } = fields;
-    let header = BatchHeader { producer_id, producer_epoch, base_sequence, ..batch.header };
-    EncodedBatch::seal(header, batch.payload()).to_bytes()
+impl Producer<'_> {
+    /// Sends one batch, and returns the acknowledgement of its first records. If the batch has to
+    /// be split, an error applies to only one of its parts.
+    pub async fn send_one(&self, index: i32, batch: Bytes) -> Result<Appended> {
+        let produced = self.send(BTreeMap::from([(index, vec![batch])])).await;
+        let Produced { appended, failure } = produced.into_values().next().unwrap_or_default();
+        let missing = || ClientError::InvalidResponse("no acknowledgement".to_owned());
+        failure.map_or_else(|| appended.first().copied().ok_or_else(missing), |it| Err(it.error))
+    }
+
+    /// Sends each partition's batches in order, until one fails. Other partitions continue. A batch
+    /// that is too large for the topic is split.
+    ///
+    /// Concurrent calls are not ordered. Cancellation does not affect later batches.
+    pub async fn send(&self, batches: BTreeMap<i32, Vec<Bytes>>) -> BTreeMap<i32, Produced> {
+        self.send_while(batches, &|| true).await
+    }
+
+    /// Like [`Producer::send`], but starts no batch once `may_start` returns false.
+    pub async fn send_while(
+        &self,
+        batches: BTreeMap<i32, Vec<Bytes>>,
+        may_start: &(dyn Fn() -> bool + Sync),
+    ) -> BTreeMap<i32, Produced> {
+        let is_idempotent = match self.delivery {
+            Delivery::Leader => false,
+            Delivery::All => Box::pin(self.client.has_producer_id()).await,
+            Delivery::Idempotent => true,
+        };
+        let mut queues = Vec::with_capacity(batches.len());
+        for (index, batches) in batches {
+            let partition = (self.topic.to_owned(), index);
+            queues.push(Queue::new(partition, &batches, self.delivery, is_idempotent));
+        }
+        let mut steps = FuturesUnordered::new();
+        steps.push(self.step(queues.iter_mut().collect(), may_start));
+        while let Some(groups) = steps.next().await {
+            for group in groups {
+                steps.push(self.step(group, may_start));
+            }
+        }
+        drop(steps);
+        queues.into_iter().map(|queue| (queue.partition.1, queue.produced)).collect()
+    }
+
+    /// Sends one request for the group, or else divides the group. Returns the groups that
+    /// continue, each at its own pace, so that a slow leader delays only its partitions.
+    async fn step<'q>(
+        &self,
+        mut group: Group<'q>,
+        may_start: &(dyn Fn() -> bool + Sync),
+    ) -> Vec<Group<'q>> {
+        if group.iter().any(|queue| queue.needs_backoff()) {
+            sleep(RETRY_BACKOFF).await;
+        }
+        let may_start = self.await_quota(may_start).await;
+        let rejected_bytes = self.rejected_bytes.load(Ordering::Relaxed);
+        group.retain_mut(|queue| queue.prepare(may_start, rejected_bytes));
+        let mut groups = self.route(group).await;
+        if let [(Some(leader), group)] = groups.as_mut_slice() {
+            self.claim_slots(group).await;
+            self.begin_batches(group).await;
+            self.request(leader, group).await;
+        }
+        let unfinished = |(_, mut group): (_, Group<'q>)| {
+            group.retain(|queue| queue.has_batches());
+            (!group.is_empty()).then_some(group)
+        };
+        groups.into_iter().filter_map(unfinished).collect()
+    }
+
+    /// Waits out a throttle, during which a request could time out unread (KIP-219).
+    /// Returns whether batches may start.
+    async fn await_quota(&self, may_start: &(dyn Fn() -> bool + Sync)) -> bool {
+        while may_start() {
+            let now = Instant::now();
+            match self.client.throttled_until() {
+                Some(until) if until > now => sleep_until(until.min(now + THROTTLE_STEP)).await,
+                _ => return true,
+            }
+        }
+        false
+    }
+
+    /// Divides a group into requests. Partitions without a known leader count a failed attempt.
+    async fn route<'q>(&self, group: Group<'q>) -> Vec<(Option<PeerAddress>, Group<'q>)> {
+        let started = Instant::now();
+        let indexes: Vec<i32> = group.iter().map(|queue| queue.partition.1).collect();
+        let leaders = self.client.leaders_of(self.topic, &indexes).await;
+        let (mut groups, mut open) = (Vec::new(), BTreeMap::<_, (usize, Group<'q>)>::new());
+        for (queue, leader) in group.into_iter().zip(leaders) {
+            let leader = leader.map_err(|error| self.on_error(queue, error, started)).ok();
+            let size = if leader.is_some() { queue.batch_bytes() } else { 0 };
+            let (bytes, members) = open.entry(leader.clone()).or_default();
+            if *bytes > 0 && *bytes + size > REQUEST_BYTES {
+                groups.push((leader, std::mem::take(members)));
+                *bytes = 0;
+            }
+            *bytes += size;
+            members.push(queue);
+        }
+        groups.extend(open.into_iter().map(|(leader, (_, members))| (leader, members)));
+        groups
+    }
+
+    /// Takes the free producer slots. Waits for one only while the group holds none, so concurrent
+    /// calls cannot deadlock. Partitions without a slot join a later request.
+    async fn claim_slots(&self, group: &mut Group<'_>) {
+        let producers = &self.client.producers;
+        group.iter_mut().for_each(|queue| queue.try_claim(producers));
+        if group.iter().all(|queue| queue.needs_slot())
+            && let Some(first) = group.first_mut()
+        {
+            first.claim(producers).await;
+            group.iter_mut().for_each(|queue| queue.try_claim(producers));
+        }
+    }
+
+    /// Assigns sequence numbers. If no producer ID is available, the new batches fail together.
+    async fn begin_batches(&self, group: &mut Group<'_>) {
+        let mut outcome = Ok(());
+        for queue in group {
+            let Some(claim) = queue.unbegun_claim() else { continue };
+            if outcome.is_ok() {
+                let fields = self.client.begin_batch(claim.slot, &mut claim.sequence).await;
+                outcome = fields.map(|fields| claim.fields = Some(fields));
+            }
+            if let Err(error) = &outcome {
+                queue.fail(error.clone());
+            }
+        }
+    }
+
+    async fn request(&self, leader: &PeerAddress, group: &mut Group<'_>) {
+        let (mut sent, mut partition_data) = (Vec::new(), Vec::new());
+        for queue in group {
+            if let records @ Some(_) = queue.records() {
+                partition_data.push(PartitionProduceData { index: queue.partition.1, records });
+                sent.push(queue);
+            }
+        }
+        if sent.is_empty() {
+            return;
+        }
+        let name = self.topic.to_owned();
+        let request = ProduceRequest {
+            transactional_id: None,
+            acks: if self.delivery == Delivery::Leader { 1 } else { -1 },
+            timeout_ms: self.client.config.operation_timeout_ms,
+            topic_data: vec![TopicProduceData { name, partition_data, ..Default::default() }],
+        };
+        let started = Instant::now();
+        // Later versions identify topics by ID.
+        let mut responses = self.client.send_in(leader, 3, 12, request).await.map(|response| {
+            let partitions = response.responses.into_iter().flat_map(|it| it.partition_responses);
+            partitions.map(|it| (it.index, it)).collect::<BTreeMap<_, _>>()
+        });
+        for queue in sent {
+            let outcome = match responses.as_mut().map(|all| all.remove(&queue.partition.1)) {
+                Ok(Some(response)) => queue.on_response(response),
+                Ok(None) => Err(queue
+                    .rejection(ErrorCode::REQUEST_TIMED_OUT, "the response omits the partition")),
+                // Nothing was sent, and another leader is likely to be elected soon.
+                Err(error @ ClientError::Unreachable(_)) => {
+                    Err(queue.rejection(ErrorCode::LEADER_NOT_AVAILABLE, error))
+                }
+                Err(error) => Err(error.clone()),
+            };
+            if let Err(error) = outcome {
+                self.on_error(queue, error, started);
+            }
+        }
+    }
+
+    fn on_error(&self, queue: &mut Queue, error: ClientError, started: Instant) {
+        self.client.leaders.lock().unpoisoned().invalidate(self.topic, queue.partition.1);
+        if queue.should_split(&error) {
+            self.rejected_bytes.fetch_min(queue.batch_bytes(), Ordering::Relaxed);
+        }
+        queue.on_error(error, started);
+    }
 }

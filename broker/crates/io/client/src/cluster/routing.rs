@@ -25,13 +25,25 @@ impl Client {
         Ok(metadata)
     }
 
-    /// Returns the cached leader of a partition, or fetches metadata on a cache miss.
-    pub(super) async fn leader(&self, topic: &str, partition: i32) -> Result<PeerAddress> {
-        let cached = self.leaders.lock().unpoisoned().get(topic, partition);
-        if let Some(leader) = cached {
-            return Ok(leader);
+    /// Returns the cached leader of each partition. Fetches metadata once if any is missing.
+    pub(super) async fn leaders_of(
+        &self,
+        topic: &str,
+        indexes: &[i32],
+    ) -> Vec<Result<PeerAddress>> {
+        let cached: Vec<_> = {
+            let cache = self.leaders.lock().unpoisoned();
+            indexes.iter().map(|index| cache.get(topic, *index)).collect()
+        };
+        if cached.iter().all(Option::is_some) {
+            return cached.into_iter().flatten().map(Ok).collect();
         }
-        self.metadata(Some(&[topic.to_owned()])).await?.leader(topic, partition).cloned()
+        let metadata = Box::pin(self.metadata(Some(&[topic.to_owned()]))).await;
+        let leader = |(cached, index): (Option<PeerAddress>, &i32)| match &metadata {
+            Ok(metadata) => metadata.leader(topic, *index).cloned(),
+            Err(error) => cached.ok_or_else(|| error.clone()),
+        };
+        cached.into_iter().zip(indexes).map(leader).collect()
     }
 
     /// Returns the advertised controller, or else any broker. With ZooKeeper, only the controller

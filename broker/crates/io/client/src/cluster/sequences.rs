@@ -32,6 +32,16 @@ impl Producers {
         let (sequence, slot, _) = select_all(slots.map(|slot| Box::pin(slot.lock_owned()))).await;
         (slot, sequence)
     }
+
+    /// Takes the lowest free slot of a partition, if there is one.
+    pub(super) fn try_acquire(
+        &self,
+        partition: Partition,
+    ) -> Option<(usize, OwnedMutexGuard<Sequence>)> {
+        let mut partitions = self.partitions.lock().unpoisoned();
+        let mut slots = partitions.entry(partition).or_default().iter().enumerate();
+        slots.find_map(|(slot, sequence)| Some((slot, Arc::clone(sequence).try_lock_owned().ok()?)))
+    }
 }
 
 /// The position of one producer in one partition.

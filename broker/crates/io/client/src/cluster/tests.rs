@@ -2,12 +2,14 @@
 
 mod idempotence;
 mod membership;
+mod producer;
 
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use barnabas_records::{BatchBuilder, BatchOptions, Codec};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::describe_configs::DescribeConfigsResource;
@@ -60,19 +62,10 @@ impl Dialer for MockCluster {
 impl MockCluster {
     async fn serve(self, host: String, mut stream: DuplexStream) -> Option<()> {
         loop {
-            let mut frame = vec![0; stream.read_u32().await.ok()? as usize];
-            stream.read_exact(&mut frame).await.unwrap();
-            let mut body = Decoder::new(frame.into());
-            let header = RequestHeader::decode(&mut body).unwrap();
-            let bytes = if header.api_key == ApiKey::ApiVersions {
-                let api = |api_key| ApiVersion { api_key, min_version: 0, max_version: 12 };
-                let api_keys = (0..70).map(api).collect();
-                encode(&header, &api::ApiVersionsResponse { api_keys, ..Default::default() })
-            } else {
-                let (expected, reply) = self.0.lock().unwrap().pop_front().unwrap();
-                assert_eq!(host, expected, "{:?}", header.api_key);
-                reply(&header, body)?
-            };
+            let (header, body) = next_request(&mut stream).await?;
+            let (expected, reply) = self.0.lock().unwrap().pop_front().unwrap();
+            assert_eq!(host, expected, "{:?}", header.api_key);
+            let bytes = reply(&header, body)?;
             stream.write_all(&bytes).await.ok()?;
         }
     }
@@ -119,6 +112,23 @@ impl MockCluster {
     }
 }
 
+/// Serves ApiVersions, and returns the first other request.
+async fn next_request(stream: &mut DuplexStream) -> Option<(RequestHeader, Decoder)> {
+    loop {
+        let mut frame = vec![0; stream.read_u32().await.ok()? as usize];
+        stream.read_exact(&mut frame).await.unwrap();
+        let mut body = Decoder::new(frame.into());
+        let header = RequestHeader::decode(&mut body).unwrap();
+        if header.api_key != ApiKey::ApiVersions {
+            return Some((header, body));
+        }
+        let api = |api_key| ApiVersion { api_key, min_version: 0, max_version: 12 };
+        let api_keys = (0..70).map(api).collect();
+        let bytes = encode(&header, &api::ApiVersionsResponse { api_keys, ..Default::default() });
+        stream.write_all(&bytes).await.ok()?;
+    }
+}
+
 fn encode(header: &RequestHeader, response: &impl Message) -> Bytes {
     let (key, version) = (header.api_key, header.api_version);
     encode_response(key, version, header.correlation_id, response).unwrap().bytes
@@ -132,7 +142,15 @@ fn produced(error_code: ErrorCode) -> api::ProduceResponse {
 
 /// The `Send` bound checks that a multi-threaded server can produce.
 fn produce(client: &Client) -> impl Future<Output = Result<(), ClientError>> + Send {
-    client.produce("t", 0, Bytes::new(), 1)
+    client.produce("t", 0, batch(Codec::None, ["a"]), 1)
+}
+
+fn batch(codec: Codec, values: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Bytes {
+    let mut batch = BatchBuilder::new(BatchOptions { codec, ..BatchOptions::default() });
+    for (timestamp_ms, value) in (0..).zip(values) {
+        batch.append_with_headers(timestamp_ms, Some(b"k"), Some(value.as_ref()), &[(b"h", None)]);
+    }
+    batch.build().to_bytes()
 }
 
 fn metadata_of_size(kib: usize) -> api::MetadataResponse {

@@ -1,6 +1,6 @@
 //! Produces one record.
 
-use barnabas_client::cluster::Partitioner;
+use barnabas_client::cluster::{Delivery, Partitioner};
 use barnabas_runtime::machine;
 use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use barnabas_schema::{DecimalBytes, Format, Json, Schema};
@@ -146,7 +146,8 @@ pub(super) async fn append(
     drop(record);
     let client = (backend.connect)(None);
     let attempt = Attempt::start(&*backend.host, action, &format!("{topic}-{partition}{note}"));
-    let offset = match Box::pin(client.produce_idempotent(topic, partition, &batch)).await {
+    let producer = client.producer(topic, Delivery::Idempotent);
+    let offset = match Box::pin(producer.send_one(partition, batch)).await {
         Ok(appended) => appended.base_offset,
         Err(error) => {
             return Err(with_hint(attempt.fail(&error, PERMISSION), error.code(), has_key));

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_client::cluster::{ClientError, Metadata, Partitioner, metadata_request, retry};
+use barnabas_client::cluster::{
+    ClientError, Delivery, Failure, Metadata, Partitioner, Produced, metadata_request, retry,
+};
 use barnabas_http_api::{ApiError, Operation, Resource};
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::machine;
-use barnabas_wire::ErrorCode;
 use barnabas_wire::api::MetadataRequest;
-use barnabas_wire::api::metadata::MetadataResponsePartition;
 use bytes::Bytes;
-use futures::{FutureExt, StreamExt, stream};
+use futures::FutureExt;
 use tokio::time::Instant;
 
 use super::fields::Header;
@@ -30,7 +30,6 @@ const RECORD_OVERHEAD_BYTES: usize = 256;
 pub(crate) const BODY_COPIES: usize = 3;
 /// Below the default `max.message.bytes`. A larger record is sent alone.
 const BATCH_BYTES: usize = 512 << 10;
-const PARTITIONS_IN_FLIGHT: usize = 32;
 /// No batch is started later than this after the body was admitted for parsing.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// An error message is repeated for every record of its batch.
@@ -63,8 +62,8 @@ pub(super) struct Stored {
 pub(super) struct Writer<'a> {
     ctx: Context<'a>,
     topic: &'a str,
-    /// Empty if the topic has yet to be created.
-    partitions: Vec<MetadataResponsePartition>,
+    /// Whether each partition has a leader. Empty if the topic has yet to be created.
+    partitions: Vec<bool>,
     records: Vec<Result<NewRecord>>,
     bytes: usize,
     /// The memory of `records` besides their `bytes`.
@@ -157,95 +156,84 @@ impl<'a> Writer<'a> {
         }
         let count = i32::try_from(self.partitions.len()).unwrap_or(i32::MAX);
         let (partitioner, sticky) = (Partitioner::new(count, 0), self.sticky_partition());
-        let mut results = BTreeMap::new();
+        let mut results = Vec::with_capacity(self.records.len());
         let mut queues: BTreeMap<i32, Vec<_>> = BTreeMap::new();
         for (number, record) in std::mem::take(&mut self.records).into_iter().enumerate() {
-            let placed = record.and_then(|record| {
+            results.push(record.and_then(|record| {
                 let by_key = || Some(partitioner.choose(Some(record.key.as_deref()?)));
-                let index = record.partition.or_else(by_key).unwrap_or(sticky);
-                self.check_partition(index).map(|()| (index, record))
-            });
-            match placed {
-                Ok((index, record)) => queues.entry(index).or_default().push((number, record)),
-                Err(error) => _ = results.insert(number, Err(error)),
-            }
+                let partition = record.partition.or_else(by_key).unwrap_or(sticky);
+                self.check_partition(partition)?;
+                let timestamp_ms = record.timestamp_ms.unwrap_or(self.now_ms);
+                queues.entry(partition).or_default().push((number, record));
+                // `complete` sets the offset, or replaces the result with an error.
+                Ok(Stored { partition, offset: -1, timestamp_ms })
+            }));
         }
-        let sends = queues.into_iter().map(|(index, queue)| self.send(index, queue).boxed());
-        let sent = stream::iter(sends).buffer_unordered(PARTITIONS_IN_FLIGHT).concat().boxed();
-        results.extend(sent.await);
-        let failed = results.values().filter(|result| result.is_err()).count();
+        let (mut numbers, mut batches) = (Vec::new(), BTreeMap::new());
+        for (index, queue) in queues {
+            numbers.push((index, queue.iter().map(|(number, _)| *number).collect::<Vec<_>>()));
+            batches.insert(index, self.batches(queue.into_iter().map(|(_, record)| record)));
+        }
+        let deadline = self.tree.admitted_at + SEND_TIMEOUT;
+        let may_start = || Instant::now() < deadline && !ctx.caller.is_revoked();
+        let producer = ctx.session.producer.producer(topic, Delivery::Idempotent);
+        let mut produced = producer.send_while(batches, &may_start).boxed().await;
+        for (index, numbers) in numbers {
+            complete(&mut results, &numbers, produced.remove(&index).unwrap_or_default());
+        }
+        let failed = results.iter().filter(|result| result.is_err()).count();
         ctx.services.metrics.failed_records.inc_by(failed as u64);
         ctx.services.metrics.produced_records.inc_by((results.len() - failed) as u64);
-        Ok(results.into_values().collect())
+        Ok(results)
     }
 
     /// Chooses an online partition for all records without a key, which keeps their order.
     fn sticky_partition(&self) -> i32 {
-        let mut online = self.partitions.iter().filter(|partition| partition.leader_id >= 0);
+        let mut online = (0..).zip(&self.partitions).filter(|(_, is_online)| **is_online);
         let chosen = machine::random::<u32>() as usize % online.clone().count().max(1);
-        online.nth(chosen).map_or(0, |partition| partition.partition_index)
+        online.nth(chosen).map_or(0, |(index, _)| index)
     }
 
-    /// Stops at the first failed batch, so that the client can retry without reordering records.
-    async fn send(
-        &self,
-        partition: i32,
-        queue: Vec<(usize, NewRecord)>,
-    ) -> Vec<(usize, Result<Stored>)> {
-        let (mut results, mut max_count) = (Vec::new(), queue.len());
-        while results.len() < queue.len()
-            && Instant::now() < self.tree.admitted_at + SEND_TIMEOUT
-            && !self.ctx.caller.is_revoked()
+    /// Encodes the records of one partition, and frees each as soon as it is in a batch.
+    fn batches(&self, records: impl Iterator<Item = NewRecord>) -> Vec<Bytes> {
+        let (mut records, mut batches) = (records.peekable(), Vec::new());
+        while records.peek().is_some() {
+            let mut batch = BatchBuilder::new(BatchOptions::default());
+            while let Some(record) = records.next_if(|record| {
+                batch.is_empty() || batch.uncompressed_size() + record.size() <= BATCH_BYTES
+            }) {
+                let NewRecord { key, value, headers, timestamp_ms, .. } = &record;
+                let headers = headers.iter().map(|(name, it)| (name.as_bytes(), it.as_deref()));
+                let (headers, time_ms) =
+                    (Vec::from_iter(headers), timestamp_ms.unwrap_or(self.now_ms));
+                batch.append_with_headers(time_ms, key.as_deref(), value.as_deref(), &headers);
+            }
+            batches.push(batch.build().to_bytes());
+        }
+        batches
+    }
+}
+
+/// Enters the outcome of one partition, whose records have the positions `numbers` in `results`.
+fn complete(results: &mut [Result<Stored>], numbers: &[usize], produced: Produced) {
+    let mut numbers = numbers.iter().copied();
+    for appended in produced.appended {
+        for (offset, number) in
+            (appended.base_offset..).zip(numbers.by_ref().take(appended.records))
         {
-            let (batch, records) = self.batch(&queue[results.len()..], max_count);
-            let producer = &self.ctx.session.producer;
-            match producer.produce_idempotent(self.topic, partition, &batch).await {
-                Ok(appended) => {
-                    for (offset, (number, record)) in (appended.base_offset..).zip(records) {
-                        let timestamp_ms = appended.log_append_time_ms.or(record.timestamp_ms);
-                        let timestamp_ms = timestamp_ms.unwrap_or(self.now_ms);
-                        results.push((*number, Ok(Stored { partition, offset, timestamp_ms })));
-                    }
-                }
-                Err(error)
-                    if error.code() == Some(ErrorCode::MESSAGE_TOO_LARGE) && records.len() > 1 =>
-                {
-                    max_count = records.len() / 2;
-                }
-                Err(error) => {
-                    let error = batch_error(error);
-                    results.extend(records.iter().map(|(number, _)| (*number, Err(error.clone()))));
-                    break;
-                }
+            if let Ok(stored) = &mut results[number] {
+                stored.offset = offset;
+                stored.timestamp_ms = appended.log_append_time_ms.unwrap_or(stored.timestamp_ms);
             }
         }
-        for (number, _) in &queue[results.len()..] {
-            let message = "Not sent, because earlier records failed or took too long. Retry.";
-            results.push((*number, Err(ApiError::new(KAFKA_RETRIABLE, message))));
-        }
-        results
     }
-
-    /// Builds a batch from the start of `queue`, and returns it with the records that it holds.
-    fn batch<'q>(
-        &self,
-        queue: &'q [(usize, NewRecord)],
-        max_count: usize,
-    ) -> (Bytes, &'q [(usize, NewRecord)]) {
-        let (mut batch, mut count) = (BatchBuilder::new(BatchOptions::default()), 0);
-        for (_, record) in queue.iter().take(max_count) {
-            if count > 0 && batch.uncompressed_size() + record.size() > BATCH_BYTES {
-                break;
-            }
-            let NewRecord { key, value, headers, timestamp_ms, .. } = record;
-            let headers: Vec<_> =
-                headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref())).collect();
-            let timestamp_ms = timestamp_ms.unwrap_or(self.now_ms);
-            batch.append_with_headers(timestamp_ms, key.as_deref(), value.as_deref(), &headers);
-            count += 1;
-        }
-        (batch.build().to_bytes(), &queue[..count])
+    if let Some(Failure { records, error }) = produced.failure {
+        let error = batch_error(error);
+        numbers.by_ref().take(records).for_each(|number| results[number] = Err(error.clone()));
     }
+    // The client can retry these without reordering records.
+    let message = "Not sent, because earlier records failed or took too long. Retry.";
+    numbers.for_each(|number| results[number] = Err(ApiError::new(KAFKA_RETRIABLE, message)));
 }
 
 fn batch_error(error: ClientError) -> ApiError {
@@ -258,13 +246,19 @@ fn shorten(mut error: ApiError) -> ApiError {
     error
 }
 
+/// Whether each partition has a leader. Sends Metadata only to create the topic or get an error.
 async fn partitions(
     ctx: Context<'_>,
     topic: &str,
     allow_auto_topic_creation: bool,
-) -> Result<Vec<MetadataResponsePartition>, ClientError> {
+) -> Result<Vec<bool>, ClientError> {
+    if ctx.caller.is_allowed_unaudited(Operation::Describe, Resource::Topic(topic))
+        && let Some(partitions) = ctx.services.cluster.online_partitions(topic)
+    {
+        return Ok(partitions);
+    }
     let request = metadata_request(Some(&[topic.to_owned()]));
     let request = MetadataRequest { allow_auto_topic_creation, ..request };
     let metadata = Metadata::from(ctx.session.control.admin(request).await?);
-    Ok(metadata.topic(topic)?.partitions.clone())
+    Ok(metadata.topic(topic)?.partitions.iter().map(|it| it.leader_id >= 0).collect())
 }

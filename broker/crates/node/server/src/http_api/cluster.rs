@@ -87,6 +87,12 @@ impl ClusterAccess for NodeClusterAccess {
         self.identity.cluster_id.to_string()
     }
 
+    fn online_partitions(&self, topic: &str) -> Option<Vec<bool>> {
+        let node = self.node.upgrade()?;
+        let image = node.cluster.image.load();
+        Some(image.topics.by_name(topic)?.partitions.values().map(|it| it.has_leader()).collect())
+    }
+
     fn dialer(&self, caller: &Caller) -> Arc<dyn Dialer> {
         Arc::new(CallerDialer { cluster: self.clone(), caller: caller.clone() })
     }

@@ -1,4 +1,4 @@
-use barnabas_records::{BatchBuilder, BatchOptions, RecordBatch};
+use barnabas_records::RecordBatch;
 
 use super::*;
 
@@ -34,10 +34,7 @@ impl Fixture {
                 self.mock.reply("seed", response(&[1]));
             }
         }
-        let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append(0, None, Some(b"a"));
-        batch.append(0, None, Some(b"b"));
-        self.client.produce("t", 0, batch.build().to_bytes(), -1).await
+        self.client.produce("t", 0, batch(Codec::None, ["a", "b"]), -1).await
     }
 
     fn seen(&self) -> Vec<(i64, i16, i32)> {
@@ -95,10 +92,11 @@ async fn falls_back_where_idempotence_is_unavailable() {
 
 #[tokio::test(start_paused = true)]
 async fn rejected_retry_leaves_the_outcome_unknown() {
-    for code in [ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::INVALID_RECORD] {
-        let fixture = Fixture::new(ErrorCode::NONE);
-        let error = fixture.produce(&[None, Some(code)]).await.unwrap_err();
+    // A batch that is too large is rejected whole, and then its first record.
+    for (code, count) in [(ErrorCode::MESSAGE_TOO_LARGE, 2), (ErrorCode::INVALID_RECORD, 1)] {
+        let (fixture, rejections) = (Fixture::new(ErrorCode::NONE), vec![Some(code); count]);
+        let error = fixture.produce(&[&[None], &rejections[..]].concat()).await.unwrap_err();
         assert_eq!(error.code(), Some(ErrorCode::REQUEST_TIMED_OUT));
-        assert_eq!(fixture.produce(&[Some(code)]).await.unwrap_err().code(), Some(code));
+        assert_eq!(fixture.produce(&rejections).await.unwrap_err().code(), Some(code));
     }
 }
