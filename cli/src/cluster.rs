@@ -21,9 +21,8 @@ use crate::text::print_note;
 
 /// The broker-side timeout of requests that change the cluster, in milliseconds.
 pub(crate) const OPERATION_TIMEOUT_MS: i32 = 20_000;
-/// Maximum batch size, below the broker's 1 MiB default. A larger record is sent alone, and a
-/// partial batch is sent as soon as no more input is ready.
-pub(crate) const BATCH_BYTES: usize = 512 << 10;
+/// Maximum batch size, below the broker's 1 MiB default. A larger record is sent alone.
+pub(crate) const BATCH_BYTES: usize = 1_000_000;
 /// `acks=all`.
 pub(crate) const ACKS_ALL: i16 = -1;
 

@@ -69,6 +69,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("produce, with BOMs and CRLF", input::variants),
     ("produce --json, tombstones and numbers", input::json),
     ("produce, with a bad line", input::bad_line),
+    ("produce, with a small max.message.bytes", input::small_batches),
     ("--properties, in other encodings", input::properties),
     ("quota", quotas::check),
     ("feature", features::check),

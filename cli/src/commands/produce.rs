@@ -3,27 +3,27 @@
 mod encoder;
 mod input_options;
 mod lines;
+mod rounds;
 mod separator;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use barnabas_client::cluster::Partitioner;
-use barnabas_records::{BatchBuilder, BatchOptions, Codec};
+use barnabas_client::cluster::{Delivery, Partitioner, Produced, Producer};
+use barnabas_records::Codec;
 use barnabas_registry_client::RegistryClient;
 use barnabas_runtime::machine;
 use clap::{ArgGroup, Args};
-use futures::future::try_join_all;
-use jiff::Timestamp;
+use futures::FutureExt;
+use futures::future::try_join;
 use serde_json::json;
-use tokio::sync::mpsc::Receiver;
+use tokio::sync::oneshot;
 
 use self::encoder::EncodeArguments;
 use self::input_options::{InputOptions, Partitions};
-use self::lines::Line;
+use self::rounds::{Round, Rounds};
 use self::separator::Separator;
-use crate::cluster::{ACKS_ALL, BATCH_BYTES, Cluster};
-use crate::envelope::Entry;
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::input::assignment;
 use crate::output::{Report, Table};
@@ -126,7 +126,7 @@ struct InputProgress {
 
 impl InputProgress {
     /// Appends the number of records sent and how to resume without duplicates to an error.
-    /// `in_flight` is the last line of the failed batch.
+    /// `in_flight` is the last line that may be stored beyond this position.
     fn explain(self, error: &Error, in_flight: Option<u64>) -> Error {
         let Self { records: count, last_line } = self;
         let mut text = format!("{error}\nSent {} before the error.", records(count));
@@ -141,33 +141,29 @@ impl InputProgress {
         }
         Error::Failed(text)
     }
-}
 
-/// Per-partition batches that are sent together.
-struct Batches {
-    options: BatchOptions,
-    by_partition: BTreeMap<i32, BatchBuilder>,
-    bytes: usize,
-    content: InputProgress,
-}
-
-impl Batches {
-    fn new(codec: Codec) -> Self {
-        let options = BatchOptions { codec, ..BatchOptions::default() };
-        Self { options, by_partition: BTreeMap::new(), bytes: 0, content: InputProgress::default() }
-    }
-
-    fn add(&mut self, partition: i32, now_ms: i64, line: &Line) {
-        let entry = &line.entry;
-        let time_ms = entry.timestamp_ms.unwrap_or(now_ms);
-        let headers: Vec<(&[u8], Option<&[u8]>)> =
-            entry.headers.iter().map(|(name, value)| (name.as_slice(), value.as_deref())).collect();
-        let options = self.options;
-        let batch =
-            self.by_partition.entry(partition).or_insert_with(|| BatchBuilder::new(options));
-        batch.append_with_headers(time_ms, entry.key.as_deref(), entry.value.as_deref(), &headers);
-        self.bytes += entry.size();
-        self.content = InputProgress { records: self.content.records + 1, last_line: line.number };
+    /// Advances over the `lines` of a round up to the first record that was not acknowledged, and
+    /// fails with the error of that record's partition.
+    fn advance(&mut self, lines: &[(u64, i32)], produced: &BTreeMap<i32, Produced>) -> Result<()> {
+        let stored = |it: &Produced| it.appended.iter().map(|it| it.records).sum::<usize>();
+        let counts =
+            produced.iter().map(|(index, it)| (*index, (0_usize, stored(it), it.failure.as_ref())));
+        let mut partitions: BTreeMap<_, _> = counts.collect();
+        let (mut error, mut in_flight) = (None, None);
+        for (number, partition) in lines {
+            let Some((seen, stored, failure)) = partitions.get_mut(partition) else { continue };
+            *seen += 1;
+            let failure = failure.filter(|_| *seen > *stored);
+            error = error.or(failure.map(|it| &it.error));
+            if error.is_none() {
+                *self = Self { records: self.records + 1, last_line: *number };
+            } else if failure
+                .is_none_or(|it| it.error.may_be_appended() && *seen <= *stored + it.records)
+            {
+                in_flight = Some(*number);
+            }
+        }
+        error.map_or(Ok(()), |error| Err(self.explain(&Error::from(error.clone()), in_flight)))
     }
 }
 
@@ -183,7 +179,7 @@ pub(crate) async fn run(
     if let Some(partition) = produce.partition {
         metadata.leader(topic, partition)?;
     }
-    let mut partitioner = Partitioner::new(partitions, machine::random());
+    let partitioner = Partitioner::new(partitions, machine::random());
     let mut input_options = produce.input_options(partitions);
     if let Some(client) = &registry {
         input_options.key_encoder = produce.encoding.encoder(client, topic, Part::Key).await?;
@@ -194,28 +190,13 @@ pub(crate) async fn run(
         None => lines::from_stdin(input_options, !produce.dry_run),
     };
     let mut sent = InputProgress::default();
-    let mut next = input.recv().await;
-    while let Some(first) = next {
-        let first = match first {
-            Ok(line) => line,
-            Err(error) if produce.dry_run => return Err(error),
-            Err(error) => return Err(sent.explain(&error, None)),
-        };
-        let mut batches = Batches::new(produce.compression);
-        let leftover = fill(&mut batches, first, &mut input, |entry| {
-            let chosen = produce.partition.or(entry.partition);
-            chosen.unwrap_or_else(|| partitioner.choose(entry.key.as_deref()))
-        });
-        let (content, is_single) = (batches.content, batches.by_partition.len() == 1);
-        if !produce.dry_run
-            && let Err(error) = send(cluster, topic, batches).await
-        {
-            let in_flight = (!is_single || may_be_stored(&error)).then_some(content.last_line);
-            return Err(sent.explain(&error, in_flight));
+    if produce.dry_run {
+        while let Some(chunk) = input.chunks.recv().await {
+            sent.records += chunk?.len() as u64;
         }
-        sent = InputProgress { records: sent.records + content.records, ..content };
-        partitioner.next_batch();
-        next = if leftover.is_some() { leftover } else { input.recv().await };
+    } else {
+        let rounds = Rounds::new(input, produce.compression, produce.partition, partitioner);
+        sent = send(&cluster.producer(topic, Delivery::All), rounds).await?;
     }
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(topic), json!(sent.records)]);
@@ -224,52 +205,31 @@ pub(crate) async fn run(
         .with_text(format!("{} {would}sent\n", records(sent.records))))
 }
 
-/// Whether the leader may have appended a batch that failed with this error.
-fn may_be_stored(error: &Error) -> bool {
-    match error {
-        Error::Rejected(rejection) => rejection.may_be_appended(),
-        _ => true,
+/// Sends one round at a time, which keeps the order, and fills the next one meanwhile.
+async fn send(producer: &Producer<'_>, mut rounds: Rounds) -> Result<InputProgress> {
+    let mut sent = InputProgress::default();
+    let mut next = rounds.next(async {}).await;
+    while let Some(Round { batches, lines }) = next.map_err(|error| sent.explain(&error, None))? {
+        let (in_flight, acknowledged) = oneshot::channel::<()>();
+        let sending = async {
+            let produced = producer.send(batches).await;
+            drop(in_flight);
+            sent.advance(&lines, &produced)
+        };
+        // A failure must not wait for more input.
+        ((), next) = try_join(sending, rounds.next(acknowledged.map(drop)).map(Ok)).await?;
     }
-}
-
-/// Adds ready records until the size limit. Returns the record that did not fit, or an input error.
-fn fill(
-    batches: &mut Batches,
-    first: Line,
-    input: &mut Receiver<Result<Line>>,
-    mut partition: impl FnMut(&Entry) -> i32,
-) -> Option<Result<Line>> {
-    let now_ms = Timestamp::now().as_millisecond();
-    let mut line = first;
-    loop {
-        batches.add(partition(&line.entry), now_ms, &line);
-        match input.try_recv().ok()? {
-            Ok(next) if batches.bytes + next.entry.size() <= BATCH_BYTES => line = next,
-            leftover => return Some(leftover),
-        }
-    }
-}
-
-async fn send(cluster: &Cluster, topic: &str, batches: Batches) -> Result<()> {
-    let stores = batches.by_partition.into_iter().map(|(partition, batch)| {
-        cluster.produce(topic, partition, batch.build().to_bytes(), ACKS_ALL)
-    });
-    try_join_all(stores).await?;
-    Ok(())
+    Ok(sent)
 }
 
 #[cfg(test)]
 mod tests {
+    use barnabas_client::cluster::{Appended, Failure, Rejection};
+    use barnabas_wire::ErrorCode;
     use clap::Parser;
-    use tokio::sync::mpsc;
 
     use super::*;
     use crate::arguments::Arguments;
-
-    fn entry(value: &str) -> Line {
-        let entry = Entry { value: Some(value.as_bytes().to_vec()), ..Entry::default() };
-        Line { number: 1, entry }
-    }
 
     #[test]
     fn keep_flags_require_json() {
@@ -296,35 +256,31 @@ mod tests {
     }
 
     #[test]
-    fn sends_records_preceding_an_input_error() {
-        let (sender, mut entries) = mpsc::channel(8);
-        sender.try_send(Ok(entry("b"))).unwrap();
-        sender.try_send(Err(Error::Failed("line 3".to_owned()))).unwrap();
-        sender.try_send(Ok(entry("d"))).unwrap();
-        let mut batches = Batches::new(Codec::None);
-        let leftover = fill(&mut batches, entry("a"), &mut entries, |_| 1);
-        assert_eq!(leftover.unwrap().unwrap_err().to_string(), "line 3");
-        assert_eq!((batches.content.records, batches.by_partition[&1].count()), (2, 2));
-    }
-
-    #[test]
-    fn batch_respects_size_limit() {
-        let (sender, mut entries) = mpsc::channel(8);
-        let large = entry(&"b".repeat(BATCH_BYTES));
-        sender.try_send(Ok(large.clone())).unwrap();
-        let mut batches = Batches::new(Codec::None);
-        let leftover = fill(&mut batches, entry("a"), &mut entries, |_| 0);
-        assert_eq!((batches.content.records, leftover.unwrap().unwrap()), (1, large));
-    }
-
-    #[test]
-    fn empty_records_count_toward_batch_size() {
-        let count = BATCH_BYTES / 10;
-        let (sender, mut entries) = mpsc::channel(count);
-        for _ in 0..count {
-            sender.try_send(Ok(entry(""))).unwrap();
+    fn resumes_before_the_first_record_that_is_not_stored() {
+        let outcome = |stored, failure: Option<(usize, ErrorCode)>| Produced {
+            appended: vec![Appended { base_offset: 0, records: stored, log_append_time_ms: None }],
+            failure: failure.map(|(records, code)| Failure {
+                records,
+                error: Rejection::check("t", code, None).unwrap_err().into(),
+            }),
+        };
+        let (rejected, unknown) = (ErrorCode::INVALID_RECORD, ErrorCode::REQUEST_TIMED_OUT);
+        let lines = [(11, 0), (12, 1), (14, 0), (15, 1), (16, 0), (17, 0)];
+        for (first, second, expected) in [
+            (outcome(4, None), outcome(2, None), (16, 17, None)),
+            (outcome(2, Some((1, rejected))), outcome(2, None), (14, 15, None)),
+            (outcome(2, Some((1, unknown))), outcome(2, None), (14, 15, Some(16))),
+            (outcome(0, Some((4, rejected))), outcome(2, None), (10, 10, Some(15))),
+            (outcome(4, None), outcome(1, Some((1, rejected))), (13, 14, Some(17))),
+            (outcome(1, Some((3, rejected))), outcome(0, Some((2, rejected))), (11, 11, None)),
+        ] {
+            let mut sent = InputProgress { records: 10, last_line: 10 };
+            let error = sent.advance(&lines, &BTreeMap::from([(0, first), (1, second)])).err();
+            assert_eq!(error.is_some(), sent.records < 16);
+            let text = error.map(|it| it.to_string()).unwrap_or_default();
+            let further =
+                text.split_once("up to line ").map(|(_, it)| it[..2].parse::<u64>().unwrap());
+            assert_eq!((sent.records, sent.last_line, further), expected, "{text}");
         }
-        let mut batches = Batches::new(Codec::None);
-        assert!(fill(&mut batches, entry(""), &mut entries, |_| 0).is_some());
     }
 }

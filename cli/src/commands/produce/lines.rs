@@ -19,8 +19,12 @@ use crate::text::{decode_document, print_note};
 
 /// Maximum line or file size in bytes, about 60 times the broker's default message size limit.
 const LINE_MAX: usize = 64 << 20;
-/// Maximum number of lines queued for sending.
-const QUEUE_CAPACITY: usize = 256;
+/// The size of a read, and the memory at which a chunk ends.
+const CHUNK_BYTES: usize = 128 << 10;
+/// Maximum number of chunks queued for sending.
+const QUEUE_CAPACITY: usize = 4;
+/// The memory for records that the check of a file keeps. Later lines are parsed twice.
+const KEPT_BYTES: usize = 32 << 20;
 const UTF16: &str = "the input is UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`, or send \
                      binary data with --file or --json";
 const CR_LINE_ENDS: &str = "lines end with CR alone: convert the input with `tr '\\r' '\\n'`, or \
@@ -34,38 +38,55 @@ pub(super) struct Line {
     pub entry: Entry,
 }
 
+impl Line {
+    fn memory(&self) -> usize {
+        size_of::<Self>() + size_of_val(self.entry.headers.as_slice()) + self.entry.size()
+    }
+}
+
+/// Consecutive records.
+type Chunk = Vec<Line>;
+
+/// The records to send. They end at the first error.
+pub(super) struct Input {
+    /// No chunk is empty.
+    pub chunks: Receiver<Result<Chunk>>,
+    /// Whether the next chunk can take arbitrarily long, as from a terminal or a pipe.
+    pub may_stall: bool,
+}
+
 /// Reads a whole file as a single record.
-pub(super) fn from_file(path: &Path, options: &InputOptions) -> Result<Receiver<Result<Line>>> {
+pub(super) fn from_file(path: &Path, options: &InputOptions) -> Result<Input> {
     let invalid = |reason| Error::Failed(format!("{}: {reason}", path.display()));
     let mut value = content(path, LINE_MAX)?;
     if options.value_encoder.is_some() {
         value = decode_document(&value).map_err(invalid)?.into_bytes();
     }
     let entry = options.encode(options.record(value)).map_err(invalid)?;
-    let (sender, lines) = mpsc::channel(1);
+    let (sender, chunks) = mpsc::channel(1);
     // The channel is empty.
-    let _ = sender.try_send(Ok(Line { number: 1, entry }));
-    Ok(lines)
+    let _ = sender.try_send(Ok(vec![Line { number: 1, entry }]));
+    Ok(Input { chunks, may_stall: false })
 }
 
-/// Reads records from stdin on a blocking thread and stops at the first error. If `checks_first` is
-/// set and stdin is a regular file, validates the whole file first.
-pub(super) fn from_stdin(options: InputOptions, checks_first: bool) -> Receiver<Result<Line>> {
-    let (sender, lines) = mpsc::channel(QUEUE_CAPACITY);
+/// Reads records from stdin on a blocking thread. If `checks_first` is set and stdin is a regular
+/// file, validates the whole file first.
+pub(super) fn from_stdin(options: InputOptions, checks_first: bool) -> Input {
+    let (sender, chunks) = mpsc::channel(QUEUE_CAPACITY);
+    let file = regular_stdin();
+    let may_stall = file.is_none();
     std::thread::spawn(move || {
-        let send_all = || {
-            if checks_first && let Some(file) = regular_stdin() {
-                check(&file, &options)?;
-            }
-            let take = |line: Line| sender.blocking_send(Ok(line)).is_ok();
-            read(io::stdin().lock(), &options, take, print_note)
+        let take = |chunk| sender.blocking_send(Ok(chunk)).is_ok();
+        let outcome = match file.filter(|_| checks_first) {
+            Some(file) => Reader::new(file, &options).check_and_read(KEPT_BYTES, take, print_note),
+            None => Reader::new(io::stdin().lock(), &options).read(take, print_note),
         };
-        if let Err(reason) = send_all() {
+        if let Err(reason) = outcome {
             // The receiver is gone if sending has failed already.
             let _ = sender.blocking_send(Err(Error::Failed(reason)));
         }
     });
-    lines
+    Input { chunks, may_stall }
 }
 
 /// The standard input, if it is a regular file. Both handles share one position.
@@ -74,62 +95,133 @@ fn regular_stdin() -> Option<File> {
     file.metadata().ok()?.is_file().then_some(file)
 }
 
-/// Validates the rest of a file, and restores its position.
-fn check(mut file: &File, options: &InputOptions) -> std::result::Result<(), String> {
-    let start = file.stream_position().map_err(|error| unreadable(&error))?;
-    read(BufReader::new(file), options, |_| true, |_| {})?;
-    file.seek(SeekFrom::Start(start)).map_err(|error| unreadable(&error))?;
-    Ok(())
-}
-
 /// Whether an input without any LF is text with several lines that end with CR.
 fn has_cr_line_ends(input: &[u8]) -> bool {
     let is_binary = |byte: &u8| byte.is_ascii_control() && !matches!(byte, b'\t' | b'\r');
     input.trim_ascii_end().contains(&b'\r') && !input.iter().any(is_binary)
 }
 
-/// Passes records to `take` until it returns false. Calls `note` once per kind of warning.
-fn read(
-    mut input: impl BufRead,
-    options: &InputOptions,
-    mut take: impl FnMut(Line) -> bool,
-    mut note: impl FnMut(&str),
-) -> std::result::Result<(), String> {
-    let start = input.fill_buf().map_err(|error| unreadable(&error))?;
-    if start.is_empty() {
-        // A terminal reports the end of its input only once.
-        return Ok(());
+/// Parses lines into chunks.
+struct Reader<'a, R> {
+    input: BufReader<R>,
+    options: &'a InputOptions,
+    /// The last line that was read, with its LF if it has one.
+    line: Vec<u8>,
+    /// The number of that line.
+    number: u64,
+    /// The kinds of warnings so far.
+    noted: BTreeSet<String>,
+}
+
+impl<'a, R: Read> Reader<'a, R> {
+    fn new(input: R, options: &'a InputOptions) -> Self {
+        let input = BufReader::with_capacity(CHUNK_BYTES, input);
+        Self { input, options, line: Vec::new(), number: 0, noted: BTreeSet::new() }
     }
-    if Encoding::for_bom(start).is_some_and(|(encoding, _)| encoding != UTF_8) {
-        return Err(UTF16.to_owned());
-    }
-    let mut noted = BTreeSet::<String>::new();
-    let mut number = 0_u64;
-    loop {
-        number += 1;
-        let located = |reason: &str| format!("line {number}: {reason}");
-        let Some(line) = next_line(&mut input).map_err(|reason| located(&reason))? else {
-            return Ok(());
-        };
-        let without_lf = line.strip_suffix(b"\n");
-        if number == 1 && without_lf.is_none() && !options.keeps_cr && has_cr_line_ends(&line) {
-            return Err(CR_LINE_ENDS.to_owned());
-        }
-        if number <= options.skipped_lines {
-            continue;
-        }
-        let entry = options.entry(number, without_lf.unwrap_or(&line), |text| {
-            let kind = text.split_once(':').map_or(text, |(kind, _)| kind);
-            if !noted.contains(kind) {
-                noted.insert(kind.to_owned());
-                note(&located(text));
+
+    /// Passes chunks to `take` until it returns false, and can then be called again. Never holds
+    /// back a record during a read, which may block. Calls `note` once per kind of warning.
+    fn read(
+        &mut self,
+        mut take: impl FnMut(Chunk) -> bool,
+        mut note: impl FnMut(&str),
+    ) -> std::result::Result<(), String> {
+        if self.number == 0 {
+            let start = self.input.fill_buf().map_err(|error| unreadable(&error))?;
+            if start.is_empty() {
+                // A terminal reports the end of its input only once.
+                return Ok(());
             }
-        });
-        if let Some(entry) = entry.map_err(|reason| located(&reason))?
-            && !take(Line { number, entry })
-        {
-            return Ok(());
+            if Encoding::for_bom(start).is_some_and(|(encoding, _)| encoding != UTF_8) {
+                return Err(UTF16.to_owned());
+            }
         }
+        loop {
+            let mut chunk = Chunk::new();
+            let has_more = self.fill(&mut chunk, &mut note);
+            let is_wanted = chunk.is_empty() || take(chunk);
+            if !(has_more? && is_wanted) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Adds the next line and those that are buffered. Returns false at the end of the input.
+    fn fill(
+        &mut self,
+        chunk: &mut Chunk,
+        mut note: impl FnMut(&str),
+    ) -> std::result::Result<bool, String> {
+        let mut bytes = 0;
+        loop {
+            let number = self.number + 1;
+            let located = |reason: &str| format!("line {number}: {reason}");
+            if !self.next_line().map_err(|reason| located(&reason))? {
+                return Ok(false);
+            }
+            let (line, options) = (self.line.as_slice(), self.options);
+            let without_lf = line.strip_suffix(b"\n");
+            if number == 1 && without_lf.is_none() && !options.keeps_cr && has_cr_line_ends(line) {
+                return Err(CR_LINE_ENDS.to_owned());
+            }
+            if number > options.skipped_lines {
+                let entry = options.entry(number, without_lf.unwrap_or(line), |text| {
+                    let kind = text.split_once(':').map_or(text, |(kind, _)| kind);
+                    if !self.noted.contains(kind) {
+                        self.noted.insert(kind.to_owned());
+                        note(&located(text));
+                    }
+                });
+                if let Some(entry) = entry.map_err(|reason| located(&reason))? {
+                    let line = Line { number, entry };
+                    bytes += line.memory();
+                    chunk.push(line);
+                }
+            }
+            if bytes >= CHUNK_BYTES || !self.input.buffer().contains(&b'\n') {
+                return Ok(true);
+            }
+        }
+    }
+
+    /// Returns false after the last line.
+    fn next_line(&mut self) -> std::result::Result<bool, String> {
+        self.line.clear();
+        let max_bytes = u64::try_from(LINE_MAX).unwrap_or(u64::MAX);
+        let read = self.input.by_ref().take(max_bytes + 1).read_until(b'\n', &mut self.line);
+        let read = read.map_err(|error| error.to_string())?;
+        if read > LINE_MAX {
+            return Err(format!("line exceeds {} MiB", LINE_MAX >> 20));
+        }
+        self.number += u64::from(read > 0);
+        Ok(read > 0)
+    }
+}
+
+impl<R: Read + Seek> Reader<'_, R> {
+    /// Like [`Reader::read`], but passes on nothing unless the rest of the file is valid. Keeps the
+    /// first records in about `kept_bytes` of memory, and parses only the others again.
+    fn check_and_read(
+        &mut self,
+        kept_bytes: usize,
+        mut take: impl FnMut(Chunk) -> bool,
+        mut note: impl FnMut(&str),
+    ) -> std::result::Result<(), String> {
+        let (mut kept, mut bytes, mut notes) = (Vec::new(), 0, Vec::new());
+        let keep = |mut chunk: Chunk| {
+            bytes += chunk.iter().map(Line::memory).sum::<usize>();
+            chunk.shrink_to_fit();
+            kept.push(chunk);
+            bytes < kept_bytes
+        };
+        self.read(keep, |text| notes.push(text.to_owned()))?;
+        let position = self.input.stream_position().map_err(|error| unreadable(&error))?;
+        let number = self.number;
+        self.read(|_| true, |text| notes.push(text.to_owned()))?;
+        self.input.seek(SeekFrom::Start(position)).map_err(|error| unreadable(&error))?;
+        self.number = number;
+        notes.iter().for_each(|text| note(text));
+        if kept.into_iter().all(&mut take) { self.read(take, note) } else { Ok(()) }
     }
 }
 
@@ -148,16 +240,4 @@ fn content(path: &Path, max_bytes: usize) -> Result<Vec<u8>> {
         Err(error) => error.to_string(),
     };
     Err(Error::Usage(format!("cannot send {}: {reason}", path.display())))
-}
-
-/// The next line with its LF, if it has one; `None` after the last line.
-fn next_line(input: &mut impl BufRead) -> std::result::Result<Option<Vec<u8>>, String> {
-    let mut line = Vec::new();
-    let max_bytes = u64::try_from(LINE_MAX).unwrap_or(u64::MAX);
-    let read = input.by_ref().take(max_bytes + 1).read_until(b'\n', &mut line);
-    let read = read.map_err(|error| error.to_string())?;
-    if read > LINE_MAX {
-        return Err(format!("line exceeds {} MiB", LINE_MAX >> 20));
-    }
-    Ok((read > 0).then_some(line))
 }

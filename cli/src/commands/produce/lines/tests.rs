@@ -22,11 +22,11 @@ fn parse(
     options: &InputOptions,
 ) -> std::result::Result<(Vec<Entry>, Vec<String>), String> {
     let (mut entries, mut notes) = (Vec::new(), Vec::new());
-    let take = |line: Line| {
-        entries.push(line.entry);
+    let take = |chunk: Chunk| {
+        entries.extend(chunk.into_iter().map(|line| line.entry));
         true
     };
-    read(input, options, take, |note| notes.push(note.to_owned()))?;
+    Reader::new(input, options).read(take, |note| notes.push(note.to_owned()))?;
     Ok((entries, notes))
 }
 
@@ -159,15 +159,68 @@ fn counts_skipped_lines_without_parsing() {
     assert!(parse(b"title\n1,a\nb\n", &options).unwrap_err().starts_with("line 3: "));
 }
 
+/// A file that counts the bytes that are read.
+struct CountedFile(io::Cursor<String>, usize);
+
+impl Read for CountedFile {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).inspect(|count| self.1 += count)
+    }
+}
+
+impl Seek for CountedFile {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.0.seek(to)
+    }
+}
+
 #[test]
-fn validates_and_rewinds_regular_file() {
-    let temp_file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(temp_file.path(), format!("title\n{CSV}")).unwrap();
-    let mut file = temp_file.reopen().unwrap();
-    assert!(check(&file, &keyed(",")).unwrap_err().starts_with("line 1: "));
-    file.seek(SeekFrom::Start(6)).unwrap();
-    assert_eq!(check(&file, &keyed(",")), Ok(()));
-    assert_eq!(io::read_to_string(file).unwrap(), CSV);
+fn checks_a_file_first_and_rereads_only_what_it_cannot_keep() {
+    let rows: String = (1..=3000).map(|number| format!("{number},{number} \n")).collect();
+    let run = |text: &str, kept_bytes| {
+        let mut file = CountedFile(io::Cursor::new(format!("title\n{text}")), 0);
+        file.seek(SeekFrom::Start(6)).unwrap();
+        let (mut lines, mut notes, options) = (Vec::new(), Vec::new(), keyed(","));
+        let take = |chunk: Chunk| {
+            lines.extend(chunk.into_iter().map(|it| (it.number, it.entry.key.unwrap())));
+            true
+        };
+        let note = |text: &str| notes.push(text.to_owned());
+        let outcome = Reader::new(&mut file, &options).check_and_read(kept_bytes, take, note);
+        (outcome, lines, notes, file.1)
+    };
+    let expected: Vec<_> = (1..=3000_u64).map(|it| (it, it.to_string().into_bytes())).collect();
+    for (kept_bytes, reads) in [(KEPT_BYTES, 1), (1, 2)] {
+        let (outcome, lines, notes, read_bytes) = run(&rows, kept_bytes);
+        assert_eq!((outcome, &lines, read_bytes.div_ceil(rows.len())), (Ok(()), &expected, reads));
+        assert_eq!(notes, ["line 1: trailing whitespace is sent as part of the value"]);
+        let (outcome, lines, notes, _) = run(&format!("{rows}bad"), kept_bytes);
+        assert!(outcome.unwrap_err().starts_with("line 3001: "));
+        assert!(lines.is_empty() && notes.is_empty());
+    }
+}
+
+/// The line numbers of each chunk, and whether the input was valid.
+fn chunks(input: impl Read, options: &InputOptions) -> (Vec<Vec<u64>>, bool) {
+    let mut chunks = Vec::new();
+    let take = |chunk: Chunk| {
+        chunks.push(chunk.iter().map(|line| line.number).collect());
+        true
+    };
+    let is_valid = Reader::new(input, options).read(take, |_| {}).is_ok();
+    (chunks, is_valid)
+}
+
+#[test]
+fn passes_on_records_before_each_read_and_before_an_error() {
+    let reads = b"a,1\nb,2\n\nc".chain(&b",3\n\n"[..]).chain(&b"d,4\nbad\ne,5\n"[..]);
+    assert_eq!(chunks(reads, &keyed(",")), (vec![vec![1, 2], vec![4], vec![6]], false));
+}
+
+#[test]
+fn bounds_chunks_by_the_size_of_their_records() {
+    let options = InputOptions { key: Some(vec![0; CHUNK_BYTES / 2]), ..InputOptions::default() };
+    assert_eq!(chunks(&b"\n\n\n"[..], &options), (vec![vec![1, 2], vec![3]], true));
 }
 
 #[test]

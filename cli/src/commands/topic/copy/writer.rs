@@ -6,13 +6,12 @@ use std::mem::take;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use barnabas_client::cluster::Sink;
+use barnabas_client::cluster::{Delivery, Producer, Sink};
 use barnabas_records::{BatchBuilder, BatchOptions, Codec, Record};
 use bytes::Bytes;
-use futures::future::try_join_all;
 use tokio::time::Instant;
 
-use crate::cluster::{ACKS_ALL, Cluster};
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::text::{print_note, records};
 
@@ -25,6 +24,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) struct Writer<'a> {
     cluster: &'a Cluster,
     topic: &'a str,
+    producer: Producer<'a>,
     /// Maximum batch size. A larger record is sent alone.
     batch_bytes: usize,
     /// Unsent records from the current fetch response, by partition.
@@ -44,20 +44,23 @@ impl<'a> Writer<'a> {
         max_records: i64,
     ) -> Self {
         let (pending, printed_at) = (BTreeMap::new(), Instant::now());
-        Self { cluster, topic, batch_bytes, pending, taken: 0, copied: 0, max_records, printed_at }
+        let producer = cluster.producer(topic, Delivery::All);
+        Self {
+            cluster,
+            topic,
+            producer,
+            batch_bytes,
+            pending,
+            taken: 0,
+            copied: 0,
+            max_records,
+            printed_at,
+        }
     }
 
     /// Returns the number of acknowledged records.
     pub(super) fn copied(&self) -> u64 {
         self.copied
-    }
-
-    /// Sends batches sequentially to preserve order.
-    async fn send(&self, partition: i32, queue: Queue) -> Result<()> {
-        for batch in queue.batches() {
-            self.cluster.produce(self.topic, partition, batch, ACKS_ALL).await?;
-        }
-        Ok(())
     }
 }
 
@@ -81,9 +84,12 @@ impl Sink for Writer<'_> {
         if pending.is_empty() {
             return Ok(());
         }
-        let sent = pending.into_iter().map(|(partition, queue)| self.send(partition, queue));
-        // Make the error non-retriable, so that the fetcher does not deliver records again.
-        try_join_all(sent).await.map_err(|error| Error::Failed(error.to_string()))?;
+        let batches = pending.into_iter().map(|(partition, queue)| (partition, queue.batches()));
+        let produced = self.producer.send(batches.collect()).await;
+        if let Some(failure) = produced.into_values().find_map(|it| it.failure) {
+            // Make the error non-retriable, so that the fetcher does not deliver records again.
+            return Err(Error::Failed(Error::from(failure.error).to_string()));
+        }
         self.copied = self.taken;
         if self.printed_at.elapsed() >= PROGRESS_INTERVAL {
             print_note(&format!("{} of at most {} copied", self.copied, records(self.max_records)));
