@@ -284,6 +284,7 @@ fn message_impl(input: &DeriveInput, fields: &[MessageField]) -> syn::Result<Tok
             }
         }
     });
+    let rejection = rejection_fn(fields);
     Ok(quote! {
         impl ::barnabas_wire::Message for #name {
             const NAME: &'static str = #text;
@@ -292,6 +293,22 @@ fn message_impl(input: &DeriveInput, fields: &[MessageField]) -> syn::Result<Tok
             const FLEXIBLE: ::core::option::Option<i16> = #flexible;
 
             #throttle
+            #rejection
+        }
+    })
+}
+
+fn rejection_fn(fields: &[MessageField]) -> Option<TokenStream> {
+    fields.iter().find(|field| field.ident == "error_code")?;
+    fields.iter().find(|field| field.ident == "error_message")?.nullable?;
+    Some(quote! {
+        #[allow(clippy::needless_update)]
+        fn rejection(code: ::barnabas_wire::ErrorCode, text: &str) -> ::core::option::Option<Self> {
+            ::core::option::Option::Some(Self {
+                error_code: code,
+                error_message: ::core::option::Option::Some(text.to_owned()),
+                ..::core::default::Default::default()
+            })
         }
     })
 }

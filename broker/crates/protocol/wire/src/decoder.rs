@@ -4,12 +4,16 @@ use std::mem::size_of;
 
 use bytes::Bytes;
 
-use crate::{DecodeError, varint};
+use crate::{DecodeError, Message, Value, Version, varint};
 
 /// Bytes of memory that decoding may allocate for each byte of the frame.
 const MEMORY_PER_BYTE: usize = 4;
-/// Additional memory allowance in bytes. Small messages with short strings harmlessly exceed
-/// [`MEMORY_PER_BYTE`].
+/// Additional memory for each byte, up to [`LISTS_MEMORY_MAX`]. A list entry with short names is
+/// many times larger in memory than on the wire.
+const LISTS_MEMORY_PER_BYTE: usize = 28;
+/// Enough for a few hundred thousand entries of any list.
+const LISTS_MEMORY_MAX: usize = 32 << 20;
+/// Memory that any frame may use, in bytes.
 const MEMORY_SLACK: usize = 64 * 1024;
 /// Maximum number of unknown tagged fields per message. They are dropped.
 const MAX_UNKNOWN_TAGS: u32 = 64;
@@ -19,11 +23,29 @@ const MAX_STRING: usize = i16::MAX as usize;
 /// The replacement for invalid UTF-8.
 const REPLACEMENT: &str = "\u{fffd}";
 
+/// The size of a message in memory. See [`Decoder::outline`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Extent {
+    /// The entries of all lists, at any depth. Lists of single bytes do not count.
+    pub entries: usize,
+    /// The entries of the longest of those lists.
+    pub longest: usize,
+    /// The budget that decoding needs, in bytes.
+    pub memory: usize,
+}
+
+/// The counts of a decoder that discards the entries of lists.
+#[derive(Clone, Debug)]
+struct Outline {
+    entries_max: usize,
+    entries: usize,
+    longest: usize,
+}
+
 /// A cursor over a frame, with a memory budget.
 ///
 /// Every length is checked against the remaining bytes before allocating. Strings and arrays are
-/// copied and charged to a budget of four times the frame size plus 64 KiB. Byte sequences and
-/// records are slices of the frame.
+/// copied and charged to the budget. Byte sequences and records are slices of the frame.
 #[derive(Clone, Debug)]
 pub struct Decoder {
     bytes: Bytes,
@@ -31,14 +53,46 @@ pub struct Decoder {
     end: usize,
     budget: usize,
     unknown_tags: u32,
+    outline: Option<Outline>,
 }
 
 impl Decoder {
-    /// A decoder at the start of `bytes`.
+    /// A decoder at the start of `bytes`, with the [default budget](Self::default_budget).
     pub fn new(bytes: Bytes) -> Self {
         let end = bytes.len();
-        let budget = end.saturating_mul(MEMORY_PER_BYTE).saturating_add(MEMORY_SLACK);
-        Self { bytes, position: 0, end, budget, unknown_tags: 0 }
+        let budget = Self::default_budget(end);
+        Self { bytes, position: 0, end, budget, unknown_tags: 0, outline: None }
+    }
+
+    /// The bytes that decoding a frame may allocate: four times its size, and up to 32 MiB more
+    /// for long lists.
+    pub fn default_budget(frame_bytes: usize) -> usize {
+        let lists = frame_bytes.saturating_mul(LISTS_MEMORY_PER_BYTE).min(LISTS_MEMORY_MAX);
+        frame_bytes.saturating_mul(MEMORY_PER_BYTE).saturating_add(lists + MEMORY_SLACK)
+    }
+
+    /// Replaces the budget for the rest of the input.
+    #[must_use]
+    pub fn with_budget(self, budget: usize) -> Self {
+        Self { budget, ..self }
+    }
+
+    /// Measures the next message, without consuming it or allocating its lists. Also returns the
+    /// message with all lists empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is malformed, or as soon as the lists exceed `entries_max` in total.
+    pub fn outline<M: Message>(
+        &self,
+        version: i16,
+        entries_max: usize,
+    ) -> Result<(M, Extent), DecodeError> {
+        let outline = Some(Outline { entries_max, entries: 0, longest: 0 });
+        let mut decoder = Self { budget: usize::MAX, outline, ..self.clone() };
+        let message = M::decode(&mut decoder, version)?;
+        let (entries, longest) = decoder.outline.map_or((0, 0), |it| (it.entries, it.longest));
+        Ok((message, Extent { entries, longest, memory: usize::MAX - decoder.budget }))
     }
 
     /// Bytes not read yet.
@@ -124,18 +178,43 @@ impl Decoder {
         Ok(text)
     }
 
-    /// Allocates a vector for `length` elements, each encoded in at least `min_size` bytes.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the elements exceed the remaining input or the memory budget.
-    pub fn vec<T>(&mut self, length: usize, min_size: usize) -> Result<Vec<T>, DecodeError> {
+    /// Reads the `length` entries of a list.
+    pub(crate) fn list<T: Value>(
+        &mut self,
+        length: usize,
+        version: Version,
+    ) -> Result<Vec<T>, DecodeError> {
+        self.charge_list(length, T::MIN_SIZE, size_of::<T>())?;
+        let is_kept = self.outline.is_none();
+        let mut values = Vec::with_capacity(if is_kept { length } else { 0 });
+        for _ in 0..length {
+            let value = T::read(self, version)?;
+            if is_kept {
+                values.push(value);
+            }
+        }
+        Ok(values)
+    }
+
+    /// Each entry takes at least `min_size` bytes of the input, and `size` bytes of memory.
+    fn charge_list(
+        &mut self,
+        length: usize,
+        min_size: usize,
+        size: usize,
+    ) -> Result<(), DecodeError> {
         let remaining = self.remaining();
         if length.saturating_mul(min_size) > remaining {
             return Err(DecodeError::ArrayTooLong { length, remaining });
         }
-        self.charge(length.saturating_mul(size_of::<T>()))?;
-        Ok(Vec::with_capacity(length))
+        if let Some(outline) = self.outline.as_mut().filter(|_| size > 1) {
+            outline.entries = outline.entries.saturating_add(length);
+            outline.longest = outline.longest.max(length);
+            if outline.entries > outline.entries_max {
+                return Err(DecodeError::TooManyEntries(outline.entries_max));
+            }
+        }
+        self.charge(length.saturating_mul(size))
     }
 
     /// Reads an unsigned 32-bit varint.

@@ -74,6 +74,19 @@ impl Encoder {
         varint::put(&mut self.buffer, value);
     }
 
+    /// Moves the output into an allocation of its exact size. The buffer is reused.
+    pub(crate) fn take_output(&mut self) -> Bytes {
+        let output = Bytes::copy_from_slice(&self.buffer);
+        self.buffer.clear();
+        output
+    }
+
+    /// Appends the output of an encoder without gaps, and adds its error counts.
+    pub(crate) fn append(&mut self, other: &Self) {
+        self.put(&other.buffer);
+        self.errors.add_all(&other.errors);
+    }
+
     /// Appends the length of a nullable string.
     pub(crate) fn put_string_length(
         &mut self,

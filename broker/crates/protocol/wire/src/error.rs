@@ -21,12 +21,15 @@ pub enum DecodeError {
         /// Bytes that are left.
         remaining: usize,
     },
-    /// Decoding would allocate out of proportion to the frame.
+    /// Decoding would allocate more than the decoder's budget.
     #[error("message exceeds the memory budget for its frame of {frame} bytes")]
     OverBudget {
         /// Size of the whole frame in bytes.
         frame: usize,
     },
+    /// The lists of a message exceed the given total.
+    #[error("its lists have more than {0} entries")]
+    TooManyEntries(usize),
     /// A non-nullable value is null or has a negative length.
     #[error("null where a value is required")]
     Null,

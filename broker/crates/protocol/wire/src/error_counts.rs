@@ -15,11 +15,22 @@ impl ErrorCounts {
     pub(crate) fn add(&mut self, code: ErrorCode) {
         if code == ErrorCode::NONE {
             self.successes += 1;
-            return;
+        } else {
+            self.add_failures(code, 1);
         }
+    }
+
+    pub(crate) fn add_all(&mut self, other: &Self) {
+        self.successes += other.successes;
+        for &(code, count) in &other.failures {
+            self.add_failures(code, count);
+        }
+    }
+
+    fn add_failures(&mut self, code: ErrorCode, more: u64) {
         match self.failures.iter_mut().find(|(existing, _)| *existing == code) {
-            Some((_, count)) => *count += 1,
-            None => self.failures.push((code, 1)),
+            Some((_, count)) => *count += more,
+            None => self.failures.push((code, more)),
         }
     }
 

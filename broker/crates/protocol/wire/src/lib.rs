@@ -18,6 +18,7 @@ mod arbitrary;
 #[allow(missing_docs, reason = "the fields are Kafka's")]
 pub mod consumer_protocol;
 mod decoder;
+mod encoded_list;
 mod encoder;
 mod error;
 mod error_code;
@@ -37,7 +38,8 @@ pub use api_key::{ApiKey, Listeners, UnknownApiKey};
 #[cfg(feature = "arbitrary")]
 pub use arbitrary::{Arbitrary, Source, Vocabulary};
 pub use barnabas_wire_derive::Message;
-pub use decoder::Decoder;
+pub use decoder::{Decoder, Extent};
+pub use encoded_list::EncodedList;
 pub use encoder::{Encoder, Gap};
 pub use error::{DecodeError, EncodeError};
 pub use error_code::ErrorCode;

@@ -1,6 +1,8 @@
 //! Messages.
 
-use crate::{ApiKey, DecodeError, Decoder, EncodeError, Encoder, Value, Version, VersionRange};
+use crate::{
+    ApiKey, DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Value, Version, VersionRange,
+};
 
 /// A top-level versioned struct on the wire or in a record. Implemented by `#[derive(Message)]`.
 pub trait Message: Value {
@@ -23,6 +25,12 @@ pub trait Message: Value {
 
     /// Sets the `throttle_time_ms` field, if the message has one.
     fn set_throttle_time_ms(&mut self, _: i32) {}
+
+    /// A response that has only an error, if the message has its own `error_code` and a nullable
+    /// `error_message`. Some versions may lack these fields.
+    fn rejection(_: ErrorCode, _: &str) -> Option<Self> {
+        None
+    }
 
     /// Reads the message in version `number`, leaving trailing bytes in `decoder`.
     ///

@@ -250,12 +250,7 @@ impl<T: Value> Value for Vec<T> {
 
 impl<T: Value> Nullable for Vec<T> {
     fn read_nullable(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError> {
-        let Some(length) = d.length(version.flexible)? else { return Ok(None) };
-        let mut values = d.vec(length, T::MIN_SIZE)?;
-        for _ in 0..length {
-            values.push(T::read(d, version)?);
-        }
-        Ok(Some(values))
+        d.length(version.flexible)?.map(|length| d.list(length, version)).transpose()
     }
 
     fn write_nullable(

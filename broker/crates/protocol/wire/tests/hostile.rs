@@ -1,4 +1,4 @@
-//! Malformed input never causes a panic or allocations out of proportion to the frame.
+//! Malformed input never causes a panic or allocations beyond the decoder's budget.
 //!
 //! A single test, because the allocation counter is process-wide.
 
@@ -20,9 +20,11 @@ use support::{decode, encode};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-/// The allocation bound is four times the frame size plus a constant.
+/// The budget of [`measured`] is four times the frame size plus a constant.
 const MEMORY_PER_BYTE: usize = 4;
-const MEMORY_SLACK: usize = 64 * 1024 + 256;
+const MEMORY_SLACK: usize = 64 * 1024;
+/// Allocations that are not charged, such as the frame's reference count.
+const UNCHARGED: usize = 256;
 
 const SEEDS: u64 = 3;
 const FLIPS: u64 = 100;
@@ -64,7 +66,7 @@ fn attack<M: Message + Arbitrary + PartialEq + Debug>() {
 /// Checks that every truncation of a message is rejected.
 fn truncate<M: Message + PartialEq + Debug>(bytes: &Bytes, version: i16) {
     for length in 0..bytes.len() {
-        let result = measured(bytes.slice(..length), |bytes| decode::<M>(bytes, version));
+        let result = measured(bytes.slice(..length), |it| M::decode(it, version));
         assert!(result.is_err(), "{} {version}, {length} of {}", M::NAME, bytes.len());
     }
 }
@@ -86,7 +88,7 @@ fn flip(bytes: &[u8], source: &mut Source) -> Bytes {
 
 /// Checks that any accepted message round-trips.
 fn check<M: Message + PartialEq + Debug>(bytes: Bytes, version: i16, seed: u64) {
-    if let Ok(message) = measured(bytes, |bytes| decode::<M>(bytes, version)) {
+    if let Ok(message) = measured(bytes, |it| M::decode(it, version)) {
         let reencoded = encode(&message, version);
         let context = format!("{} {version}, seed {seed}", M::NAME);
         assert_eq!(decode::<M>(reencoded, version).as_ref(), Ok(&message), "{context}");
@@ -113,7 +115,7 @@ fn fill_frame<M: Message + PartialEq + Debug>(fill: u8, version: i16) {
 /// Decodes a frame and returns its buffer for reuse, because copying would dominate the run time.
 fn read<M: Message>(frame: BytesMut, version: i16) -> BytesMut {
     let frame = frame.freeze();
-    let _ = measured(frame.clone(), |bytes| decode::<M>(bytes, version));
+    let _ = measured(frame.clone(), |it| M::decode(it, version));
     frame.try_into_mut().unwrap()
 }
 
@@ -130,15 +132,16 @@ fn attack_headers() {
     let mut source = Source::new(1);
     for _ in 0..10_000 {
         let flipped = flip(&bytes, &mut source);
-        let _ = measured(flipped, |bytes| RequestHeader::decode(&mut Decoder::new(bytes)));
+        let _ = measured(flipped, RequestHeader::decode);
     }
 }
 
-/// Runs `decode` on the frame and checks its allocations against the bound.
-fn measured<T>(frame: Bytes, decode: impl FnOnce(Bytes) -> T) -> T {
-    let bound = frame.len() * MEMORY_PER_BYTE + MEMORY_SLACK;
+/// Runs `decode` on the frame and checks its allocations against the budget.
+fn measured<T>(frame: Bytes, decode: impl FnOnce(&mut Decoder) -> T) -> T {
+    let budget = frame.len() * MEMORY_PER_BYTE + MEMORY_SLACK;
+    let bound = budget + UNCHARGED;
     let region = Region::new(ALLOCATOR);
-    let result = decode(frame);
+    let result = decode(&mut Decoder::new(frame).with_budget(budget));
     let change = region.change();
     let allocated = change.bytes_allocated.cast_signed() + change.bytes_reallocated;
     assert!(allocated <= bound.cast_signed(), "allocated {allocated}, bound {bound}");

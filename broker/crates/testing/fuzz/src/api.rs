@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use barnabas_wire::{ApiKey, Arbitrary, Decoder, Encoder, Message, Request, Source, api};
 
-use crate::memory::proportional;
+use crate::memory::within_budget;
 
 /// An operation that is generic over a request type and its response type.
 pub trait Visitor {
@@ -37,7 +37,7 @@ barnabas_wire::for_each_request!(dispatch);
 ///
 /// Panics if the limit is exceeded or an accepted message does not round-trip.
 pub fn check<M: Message + PartialEq + Debug>(decoder: &mut Decoder, version: i16) {
-    let Ok(message) = proportional(decoder.remaining(), || M::decode(decoder, version)) else {
+    let Ok(message) = within_budget(decoder.remaining(), || M::decode(decoder, version)) else {
         return;
     };
     let mut encoder = Encoder::new();

@@ -4,7 +4,7 @@ use barnabas_groups::{Config, Coordinator, GroupMetadata, GroupOutput, decode};
 use barnabas_wire::{Arbitrary, Encoder, Message, Source};
 use bytes::Bytes;
 
-use crate::memory::proportional;
+use crate::memory::within_budget;
 use crate::pairs::{pairs, push_pair};
 
 const NOW_MS: i64 = 1_700_000_000_000;
@@ -17,7 +17,7 @@ pub fn run(data: &[u8]) {
     for (key, value) in pairs(data) {
         let length = key.len() + value.as_ref().map_or(0, Bytes::len);
         // Two decoders, each with its slack. Assignments become maps.
-        let _ = proportional(2 * length + 16 * 1024, || decode(key.clone(), value.clone()));
+        let _ = within_budget(2 * length + 16 * 1024, || decode(key.clone(), value.clone()));
         let _ = coordinator.replay(key, value);
     }
     let mut output = GroupOutput::default();

@@ -10,7 +10,7 @@ use barnabas_metadata::record::{
 use barnabas_wire::{Arbitrary, Encoder, Message, Source};
 use bytes::Bytes;
 
-use crate::memory::proportional;
+use crate::memory::within_budget;
 
 /// Decodes record values, each prefixed by a two-byte length, and applies them to an empty image.
 /// An accepted record must decode again after encoding in the latest version.
@@ -19,7 +19,7 @@ pub fn run(data: &[u8]) {
     let mut delta = Delta::new(&empty);
     for value in values(data) {
         let value = Bytes::copy_from_slice(value);
-        let decoded = proportional(value.len(), || MetadataRecord::decode(value));
+        let decoded = within_budget(value.len(), || MetadataRecord::decode(value));
         let Ok(record) = decoded else { continue };
         if let Ok(bytes) = record.encode(MetadataVersion::LATEST_PRODUCTION) {
             assert!(MetadataRecord::decode(bytes).is_ok(), "{record:?}");

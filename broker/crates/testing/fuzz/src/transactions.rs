@@ -4,7 +4,7 @@ use barnabas_transactions::{Config, Coordinator};
 use barnabas_wire::Source;
 use bytes::Bytes;
 
-use crate::memory::proportional;
+use crate::memory::within_budget;
 use crate::pairs::{pairs, push_pair};
 
 const NOW_MS: i64 = 1_700_000_000_000;
@@ -18,7 +18,7 @@ pub fn run(data: &[u8]) {
     let mut coordinator = Coordinator::new(Config::default());
     for (key, value) in pairs(data) {
         let length = key.len() + value.as_ref().map_or(0, Bytes::len);
-        let _ = proportional(4 * length, || coordinator.replay(&key, value));
+        let _ = within_budget(4 * length, || coordinator.replay(&key, value));
     }
     let mut records = Vec::new();
     for _ in 0..EXPIRIES {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::{ErrorCode, Records, SecretBytes, Uuid, Version};
+use crate::{EncodedList, ErrorCode, Records, SecretBytes, Uuid, Value, Version};
 
 /// Bounds the length of arrays and short strings.
 const SMALL: u64 = 4;
@@ -18,6 +18,16 @@ pub trait Arbitrary: Sized {
 pub struct Source {
     state: u64,
     vocabulary: Option<Vocabulary>,
+    long_list: Option<LongList>,
+}
+
+/// See [`Source::with_long_list`].
+#[derive(Clone, Copy, Debug)]
+struct LongList {
+    index: usize,
+    length: usize,
+    /// The lists that were generated.
+    seen: usize,
 }
 
 /// The names and ids for [`Source::edge_cases`]. Neither list may be empty.
@@ -32,17 +42,43 @@ pub struct Vocabulary {
 impl Source {
     /// A deterministic source for `seed`.
     pub fn new(seed: u64) -> Self {
-        Self { state: seed, vocabulary: None }
+        Self { state: seed, vocabulary: None, long_list: None }
     }
 
     /// A source of well-formed edge cases: numbers are 0, 1, -1 or the limits of their type, and
     /// names and ids are drawn from `vocabulary`.
     pub fn edge_cases(seed: u64, vocabulary: Vocabulary) -> Self {
-        Self { state: seed, vocabulary: Some(vocabulary) }
+        Self { state: seed, vocabulary: Some(vocabulary), long_list: None }
+    }
+
+    /// A source of messages whose list number `index`, in the order of the wire, has `length` equal
+    /// entries. Earlier lists have one entry, and later ones none. Names have one character,
+    /// numbers are 0, and nothing is null.
+    pub fn with_long_list(index: usize, length: usize) -> Self {
+        let vocabulary = Vocabulary { names: &["a"], ids: &[Uuid::ZERO] };
+        let long_list = Some(LongList { index, length, seen: 0 });
+        Self { long_list, ..Self::edge_cases(0, vocabulary) }
+    }
+
+    /// After [`Self::with_long_list`], the lists that were generated. If that is not above the
+    /// index, the message has no such list.
+    pub fn lists(&self) -> usize {
+        self.long_list.map_or(0, |list| list.seen)
+    }
+
+    fn list_length(&mut self) -> u64 {
+        let Some(list) = &mut self.long_list else { return self.below(SMALL) };
+        let length = if list.seen == list.index { list.length } else { 1 };
+        list.seen += 1;
+        if list.seen > list.index + 1 { 0 } else { length as u64 }
     }
 
     /// The next number.
     pub fn number(&mut self) -> u64 {
+        if self.long_list.is_some() {
+            // Picks the first of the five edge cases of a number, and fails every `chance`.
+            return 5;
+        }
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.state;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -154,6 +190,17 @@ impl Arbitrary for Records {
 
 impl<T: Arbitrary> Arbitrary for Vec<T> {
     fn arbitrary(source: &mut Source, version: Version) -> Self {
-        (0..source.below(SMALL)).map(|_| T::arbitrary(source, version)).collect()
+        (0..source.list_length()).map(|_| T::arbitrary(source, version)).collect()
+    }
+}
+
+impl<T: Arbitrary + Value> Arbitrary for EncodedList<T> {
+    fn arbitrary(source: &mut Source, version: Version) -> Self {
+        let mut list = Self::default();
+        for entry in Vec::<T>::arbitrary(source, version) {
+            // The version can carry an arbitrary value.
+            let _ = list.push(&entry, version);
+        }
+        list
     }
 }
