@@ -4,6 +4,7 @@
 //! &RequestContext, request: XRequest) -> XResponse` and add a line to [`ROUTES`]. ApiVersions,
 //! decoding, quotas and encoding are derived from that line.
 
+mod admission;
 mod authentication;
 mod call;
 mod chunks;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use barnabas_metadata::tenant::Limit;
 use barnabas_metrics::RequestTimes;
 use barnabas_net::{CompletedRequest, ConnectionRejection, ListenerRole, Outgoing, Pending};
+use barnabas_runtime::fair::FairPermit;
 use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::{
     ApiKey, DecodeError, Decoder, EncodeError, ErrorCode, ErrorCounts, Message, Nullable, Request,
@@ -15,10 +16,14 @@ use bytes::Bytes;
 use super::context::RequestContext;
 use super::queries;
 use super::reply::{IntoReply, Reply};
-use crate::access::{PRODUCE_THROTTLE_MAX, Usage};
+use crate::access::{OverCapacity, PRODUCE_THROTTLE_MAX, Usage};
 
 /// More than socket buffers hold: a client that sends this after a rejection has ignored it.
 const PIPELINED_BYTES_MAX: usize = 64 << 20;
+
+/// The decoded size up to which a request is neither counted nor reserves memory. That is a few
+/// thousand topics or partitions.
+const UNRESERVED_DECODED_MAX: usize = 256 << 10;
 
 /// The APIs that a tenant's topic policy applies to.
 const TOPIC_CHANGES: [ApiKey; 5] = [
@@ -47,6 +52,9 @@ pub(super) enum BadRequest {
         /// The size limit.
         max_bytes: usize,
     },
+    /// The lists of the request are too long.
+    #[error("{} request is too large: {excess}", key.name())]
+    Excessive { key: ApiKey, excess: Excess },
     /// The API is not served here, or not in that version.
     #[error("{} version {version} is not served on this listener", key.name())]
     Unsupported { key: ApiKey, version: i16 },
@@ -74,6 +82,20 @@ pub(super) enum BadRequest {
     Restoring,
 }
 
+/// The limit that a request's lists exceed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Excess {
+    #[error("it has more than {max} entries {of}; split the request")]
+    Entries { max: usize, of: &'static str },
+    #[error(transparent)]
+    Memory(#[from] OverCapacity),
+    #[error(
+        "its response exceeds {} MiB; split the request, or raise the broker's memory limit",
+        max_bytes >> 20
+    )]
+    Response { max_bytes: usize },
+}
+
 /// An undecoded request, as passed to a route.
 pub(super) struct Call {
     pub(super) context: RequestContext,
@@ -82,6 +104,8 @@ pub(super) struct Call {
     pub(super) started: Instant,
     /// The throttle time of produced bytes that were charged on arrival.
     pub(super) early_throttle: Option<Duration>,
+    /// The memory of a request with long lists.
+    pub(super) list_memory: Option<FairPermit>,
     /// Dispatches the request embedded in an Envelope.
     pub(super) serve: fn(Self) -> Result<Pending, BadRequest>,
 }
@@ -118,17 +142,45 @@ impl Call {
         String::read_nullable(&mut body, version).and_then(|_| i16::read(&mut body, version)).ok()
     }
 
+    /// Decodes a request without long lists. After a failure, it can be decoded again.
+    pub(super) fn decode<R: Request>(&mut self) -> Result<R, BadRequest> {
+        self.decode_within(UNRESERVED_DECODED_MAX)
+    }
+
     /// Decodes the request and releases the frame, so that a request waiting for replication holds
     /// no records in memory.
-    pub(super) fn decode<R: Request>(&mut self) -> Result<R, BadRequest> {
+    pub(super) fn decode_within<R: Request>(&mut self, budget: usize) -> Result<R, BadRequest> {
         let (bytes, max_bytes) = (self.frame_bytes, queries::max_bytes(R::KEY));
         if bytes > max_bytes {
             return Err(BadRequest::TooLong { key: R::KEY, bytes, max_bytes });
         }
         // Ignore trailing bytes, as Kafka does: librdkafka 2 sends them after some Metadata
         // requests.
-        let mut body = std::mem::replace(&mut self.body, Decoder::new(Bytes::new()));
-        Ok(R::decode(&mut body, self.context.version)?)
+        let request = R::decode(&mut self.body.clone().with_budget(budget), self.context.version)?;
+        self.body = Decoder::new(Bytes::new());
+        Ok(request)
+    }
+
+    pub(super) fn excessive(&self, excess: Excess) -> BadRequest {
+        BadRequest::Excessive { key: self.context.key, excess }
+    }
+
+    /// Responds to a request with too long lists, if this version has an error for the whole
+    /// request. An error for each entry would be as large as the lists.
+    pub(super) fn reject<R: Request>(
+        &self,
+        error: BadRequest,
+    ) -> Result<CompletedRequest, BadRequest> {
+        if !matches!(error, BadRequest::Excessive { .. }) {
+            return Err(error);
+        }
+        let version = self.context.version;
+        let response = R::Response::rejection(ErrorCode::INVALID_REQUEST, &error.to_string());
+        let has_error = |response: &R::Response| {
+            encode_counted_response(R::KEY, version, 0, response, 0)
+                .is_ok_and(|(_, errors)| !errors.failures().is_empty())
+        };
+        self.encode::<R, _>(response.filter(has_error).ok_or(error)?)
     }
 
     pub(super) fn encode<R, A>(&self, response: A) -> Result<CompletedRequest, BadRequest>

@@ -80,6 +80,7 @@ pub(super) fn open(
         frame_bytes,
         started: Instant::now(),
         early_throttle: None,
+        list_memory: None,
         serve: run,
     })
 }

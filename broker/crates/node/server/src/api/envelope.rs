@@ -74,6 +74,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
         frame_bytes,
         started: Instant::now(),
         early_throttle: None,
+        list_memory: None,
         serve: call.serve,
     })
 }
@@ -96,7 +97,7 @@ fn to_error_code(error: &BadRequest) -> ErrorCode {
         BadRequest::Decode(_) | BadRequest::Unsupported { .. } | BadRequest::Outdated { .. } => {
             ErrorCode::UNSUPPORTED_VERSION
         }
-        BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
+        BadRequest::TooLong { .. } | BadRequest::Excessive { .. } => ErrorCode::INVALID_REQUEST,
         BadRequest::Encode(_)
         | BadRequest::Rejected(_)
         | BadRequest::Busy(_)

@@ -48,13 +48,29 @@ macro_rules! component {
 }
 pub(super) use component;
 
+/// Decodes the request of a call, or returns its rejection.
+macro_rules! admit {
+    ($call:ident, $request:ident) => {
+        match $call.admit::<barnabas_wire::api::$request>().await {
+            Ok(request) => request,
+            Err(error) => return Ok($call.reject::<barnabas_wire::api::$request>(error)?),
+        }
+    };
+}
+pub(super) use admit;
+
 /// `route!(XRequest, module::handle, cluster, replicas)`: a [`Route`] that decodes `XRequest`,
-/// calls `handle(&node.cluster, &node.replicas, ctx, request)` and encodes the response.
+/// calls `handle(&node.cluster, &node.replicas, ctx, request)` and encodes the response. For a
+/// long poll, `; field` names the request's wait time.
 macro_rules! route {
-    ($request:ident, $handler:path $(, $component:ident)*) => {
+    ($request:ident, $handler:path $(, $component:ident)* $(; $wait:ident)?) => {
         $crate::api::route::Route::new::<barnabas_wire::api::$request>(|mut call| {
             Box::pin(async move {
-                let request = call.decode::<barnabas_wire::api::$request>()?;
+                let request = $crate::api::route::admit!(call, $request);
+                $(
+                    let $wait = call.limit_wait(request.$wait);
+                    let request = barnabas_wire::api::$request { $wait, ..request };
+                )?
                 let ctx = &call.context;
                 let response = $handler($(component!(ctx, $component),)* ctx, request).await;
                 Ok(call.encode::<barnabas_wire::api::$request, _>(response)?)
@@ -69,7 +85,7 @@ macro_rules! forwarded {
     ($request:ident, $handler:path $(, $component:ident)*) => {
         $crate::api::route::Route::new::<barnabas_wire::api::$request>(|mut call| {
             Box::pin(async move {
-                let request = call.decode::<barnabas_wire::api::$request>()?;
+                let request = $crate::api::route::admit!(call, $request);
                 let forwarded = $crate::api::forward::forward(&call.context, request, |ctx, it| {
                     Box::pin($handler($(component!(ctx, $component),)* ctx, it))
                 });

@@ -1,7 +1,7 @@
 //! The routing table.
 
 use barnabas_wire::ApiKey;
-use barnabas_wire::api::{EnvelopeRequest, MetadataRequest};
+use barnabas_wire::api::{DescribeConfigsRequest, EnvelopeRequest, MetadataRequest};
 
 use super::route::{Route, component, forwarded, route};
 use super::{
@@ -12,7 +12,7 @@ use super::{
 /// Every API served, by ascending key, with the node components that its handler receives.
 pub const ROUTES: &[Route] = &[
     route!(ProduceRequest, data::produce::handle, node),
-    route!(FetchRequest, data::fetch::handle, node),
+    route!(FetchRequest, data::fetch::handle, node; max_wait_ms),
     route!(ListOffsetsRequest, data::list_offsets::handle, cluster, replicas),
     Route::new::<MetadataRequest>(|call| {
         Box::pin(async { Ok(cluster::metadata::serve(call).await?) })
@@ -46,7 +46,9 @@ pub const ROUTES: &[Route] = &[
     route!(DescribeAclsRequest, security::describe_acls::handle, cluster),
     forwarded!(CreateAclsRequest, security::create_acls::handle),
     forwarded!(DeleteAclsRequest, security::delete_acls::handle),
-    route!(DescribeConfigsRequest, configs::describe_configs::handle, cluster, monitoring),
+    Route::new::<DescribeConfigsRequest>(|call| {
+        Box::pin(async { Ok(configs::describe_configs::serve(call).await?) })
+    }),
     route!(AlterConfigsRequest, configs::alter_configs::handle, cluster, security),
     route!(AlterReplicaLogDirsRequest, cluster::alter_replica_log_dirs::handle, cluster, replicas),
     route!(DescribeLogDirsRequest, cluster::describe_log_dirs::handle, replicas),
@@ -122,7 +124,7 @@ pub const ROUTES: &[Route] = &[
     route!(DescribeTopicPartitionsRequest, topics::describe_topic_partitions::handle, cluster),
     route!(ShareGroupHeartbeatRequest, groups::share_group_heartbeat::handle, node),
     route!(ShareGroupDescribeRequest, groups::share_group_describe::handle, cluster, coordinators),
-    route!(ShareFetchRequest, shares::share_fetch::handle, node),
+    route!(ShareFetchRequest, shares::share_fetch::handle, node; max_wait_ms),
     route!(ShareAcknowledgeRequest, shares::share_acknowledge::handle, node),
     forwarded!(AddRaftVoterRequest, quorum::add_raft_voter::handle),
     forwarded!(RemoveRaftVoterRequest, quorum::remove_raft_voter::handle),

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use barnabas_metadata::LiveConfig;
+use barnabas_runtime::machine;
 
 use crate::access::{
-    AllowAll, Authorizer, ClientQuotas, DelegationTokens, LimitedAnonymous, Operation, Quotas,
-    Requester, Resource, TenantAccounts,
+    AllowAll, Authorizer, ClientQuotas, DelegationTokens, LimitedAnonymous, ListMemory, Operation,
+    Quotas, Requester, Resource, TenantAccounts,
 };
 use crate::audit::Audit;
 use crate::config::SaslConfig;
@@ -24,6 +25,8 @@ pub struct Security {
     pub(crate) logins: Arc<Logins>,
     /// Quotas.
     pub quotas: Arc<dyn Quotas>,
+    /// Memory for clients' requests with long lists.
+    pub list_memory: ListMemory,
     /// The traffic of tenants.
     pub tenants: Arc<TenantAccounts>,
     /// The SASL configuration.
@@ -43,6 +46,7 @@ impl Security {
             logins: Arc::default(),
             tenants: Arc::clone(&quotas.tenants),
             quotas: Arc::new(quotas),
+            list_memory: ListMemory::new(machine::memory_bytes()),
             sasl: Arc::default(),
             tokens: DelegationTokens::new(config),
             tls: Arc::default(),

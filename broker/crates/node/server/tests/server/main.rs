@@ -15,6 +15,7 @@ mod disks;
 mod groups;
 mod lifecycle;
 mod links;
+mod lists;
 mod protocol_page;
 mod readiness;
 mod replicas;

@@ -38,7 +38,7 @@ struct Prepared {
 }
 
 pub(in crate::api) async fn serve(mut call: Call) -> Result<CompletedRequest, BadRequest> {
-    let request = call.decode::<MetadataRequest>()?;
+    let request = call.admit::<MetadataRequest>().await?;
     let prepared = prepare(&call.context, request).await;
     let mut entries = 0;
     let is_large = prepared.request.topics.as_ref().is_some_and(|it| it.len() > INLINE_ENTRIES_MAX)

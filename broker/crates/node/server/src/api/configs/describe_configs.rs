@@ -1,7 +1,5 @@
 //! DescribeConfigs: effective configs, their sources and documentation (KIP-133, KIP-226, KIP-569).
 
-mod allowance;
-
 use std::collections::BTreeSet;
 
 use barnabas_backups::Backups;
@@ -17,74 +15,125 @@ use barnabas_metadata::reserved::{
     BACKUP_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE,
 };
 use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
-use barnabas_wire::ErrorCode;
+use barnabas_net::{CompletedRequest, External};
+use barnabas_runtime::cpu::THREAD_MEMORY_BYTES;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
     DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
 };
+use barnabas_wire::{EncodedList, ErrorCode, Message};
 
-use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
 use super::resource_id::ResourceId;
 use super::{connections, links, tenants};
 use crate::access::Operation;
-use crate::api::RequestContext;
+use crate::api::call::{BadRequest, Call, Excess};
 use crate::api::resource_error::ResourceError;
-use crate::node::{ClusterState, Monitoring};
+use crate::api::{Reply, RequestContext};
+use crate::node::Node;
+
+/// Above this many resources, the response is built in the CPU pool.
+const INLINE_RESOURCES_MAX: usize = 50;
+/// The encoded size of a topic's configs with synonyms and documentation, roughly.
+const RESOURCE_BYTES: u64 = 8 << 10;
+/// Limit on the resources other than topics and groups. A broker has hundreds of configs.
+const OTHERS_MAX: usize = 10_000;
+
+/// A [`DescribeConfigsResponse`] whose results are encoded one by one. Unencoded, they take ten
+/// times the memory.
+#[derive(Debug, Message)]
+#[message(versions = "1-4", flexible = "4+")]
+struct EncodedResponse {
+    throttle_time_ms: i32,
+    results: EncodedList<DescribeConfigsResult>,
+}
+
+pub(in crate::api) async fn serve(mut call: Call) -> Result<CompletedRequest, BadRequest> {
+    let request = call.admit::<DescribeConfigsRequest>().await?;
+    if let [resource] = &request.resources[..]
+        && let Some(reply) = call_extension(&call.context, resource).await
+    {
+        // The request's keys are the call, so they must not filter the reply.
+        let resource_type = resource.resource_type;
+        let all = DescribeConfigsResource { resource_type, ..Default::default() };
+        let results = vec![result(all, reply)];
+        let response = DescribeConfigsResponse { throttle_time_ms: 0, results };
+        return call.encode::<DescribeConfigsRequest, _>(response);
+    }
+    let common = [ConfigResourceType::Topic.value(), ConfigResourceType::Group.value()];
+    if request.resources.iter().filter(|it| !common.contains(&it.resource_type)).count()
+        > OTHERS_MAX
+    {
+        let of = "other than topics and groups";
+        return Err(call.excessive(Excess::Entries { max: OTHERS_MAX, of }));
+    }
+    if request.resources.len() <= INLINE_RESOURCES_MAX {
+        return respond(&call, request);
+    }
+    // All of the response counts against the pool's shared memory, whatever the number of cores.
+    let memory_bytes = THREAD_MEMORY_BYTES + request.resources.len() as u64 * RESOURCE_BYTES;
+    let ctx = call.context.clone();
+    ctx.compute(memory_bytes, move || respond(&call, request)).await?
+}
+
+/// Serves a resource type that is a call to one of this broker's features.
+async fn call_extension(
+    ctx: &RequestContext,
+    resource: &DescribeConfigsResource,
+) -> Option<Result<Vec<DescribeConfigsResourceResult>, ResourceError>> {
+    Some(match resource.resource_type {
+        LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
+        BACKUP_RESOURCE => backup_status(ctx),
+        CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE => {
+            Box::pin(connections::describe(ctx, resource)).await
+        }
+        _ => return None,
+    })
+}
 
 /// Reads this broker's metadata image.
-pub(crate) async fn handle(
-    cluster: &ClusterState,
-    monitoring: &Monitoring,
-    ctx: &RequestContext,
-    request: DescribeConfigsRequest,
-) -> DescribeConfigsResponse {
-    if let [resource] = &request.resources[..]
-        && matches!(
-            resource.resource_type,
-            LINK_RESOURCE | BACKUP_RESOURCE | CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE
-        )
-    {
-        let resource_type = resource.resource_type;
-        let reply = match resource_type {
-            LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
-            BACKUP_RESOURCE => backup_status(ctx),
-            _ => Box::pin(connections::describe(ctx, resource)).await,
-        };
-        // The request's keys are the call, so they must not filter the reply.
-        let all = DescribeConfigsResource { resource_type, ..Default::default() };
-        return DescribeConfigsResponse { throttle_time_ms: 0, results: vec![result(all, reply)] };
-    }
+fn respond(call: &Call, request: DescribeConfigsRequest) -> Result<CompletedRequest, BadRequest> {
+    let ctx = &call.context;
+    let Node { cluster, monitoring, security, .. } = &**ctx.node();
     let image = cluster.image.load_full();
     let live = cluster.config(&image);
     let options = DescribeOptions {
         synonyms: request.include_synonyms,
         documentation: request.include_documentation,
     };
-    let mut budget = ResourceBudget::default();
     let mut seen = BTreeSet::new();
-    let results = request.resources.into_iter().map(|resource| {
+    let mut configs_of = |resource: &DescribeConfigsResource| {
         if tenants::RESOURCE_TYPES.contains(&resource.resource_type) {
-            let described = tenants::describe(ctx, &image, &resource, &mut seen);
-            return result(resource, described);
+            return tenants::describe(ctx, &image, resource, &mut seen);
         }
         let id = ResourceId::new(resource.resource_type, &resource.resource_name);
         let is_limited = tenants::is_limited_view(ctx, &image, id.resource_type);
-        let allowed =
-            if is_limited { Ok(()) } else { authorize(ctx, Operation::DescribeConfigs, id) };
-        let allowed = allowed.and_then(|()| budget.take(&image, id));
-        let mut described = allowed.and_then(|()| match id.resource_type {
-            BROKER_LOGGER => broker_loggers::describe(cluster, monitoring, id.name),
-            _ => describe(cluster.identity.node_id, &image, live.layers(), id)
-                .map(|configs| configs.into_iter().map(|config| entry(config, &options)).collect()),
-        });
-        if is_limited && let Ok(configs) = &mut described {
+        if !is_limited {
+            authorize(ctx, Operation::DescribeConfigs, id)?;
+        }
+        let mut configs = match id.resource_type {
+            BROKER_LOGGER => broker_loggers::describe(cluster, monitoring, id.name)?,
+            _ => (describe(cluster.identity.node_id, &image, live.layers(), id)?.into_iter())
+                .map(|config| entry(config, &options))
+                .collect(),
+        };
+        if is_limited {
             configs.retain(|it| VISIBLE_BROKER_CONFIGS.contains(&it.name.as_str()));
         }
-        result(resource, described)
-    });
-    DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
+        Ok(configs)
+    };
+    let max_bytes = security.list_memory.response_bytes_max();
+    let mut results = EncodedList::default();
+    for resource in request.resources {
+        let configs = configs_of(&resource);
+        results.push(&result(resource, configs), EncodedResponse::version(ctx.version))?;
+        if results.bytes() > max_bytes {
+            return Err(call.excessive(Excess::Response { max_bytes }));
+        }
+    }
+    let pieces = results.pieces().iter().cloned().map(External::Bytes).collect();
+    call.finish(ctx.version, Reply::new(EncodedResponse { throttle_time_ms: 0, results }, pieces))
 }
 
 fn backup_status(

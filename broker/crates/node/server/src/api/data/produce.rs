@@ -45,6 +45,8 @@ const TOPIC_IDS_SINCE: i16 = 13;
 const ZSTD_SINCE: i16 = 7;
 /// From this version on, rejections name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 10;
+/// The invalid records that a response lists. A tiny compressed batch can have a thousand.
+const RECORD_ERRORS_MAX: usize = 10_000;
 /// All clients retry this error, without refreshing metadata.
 const RETRY: ErrorCode = ErrorCode::NOT_ENOUGH_REPLICAS;
 
@@ -212,6 +214,8 @@ struct Appends<'a> {
     delay: Duration,
     /// Whether the connection closes after the response.
     hangs_up: bool,
+    /// The invalid records that the response lists so far.
+    record_errors: usize,
 }
 
 impl<'a> Appends<'a> {
@@ -236,6 +240,7 @@ impl<'a> Appends<'a> {
             budget: RequestBudget::default(),
             delay: Duration::ZERO,
             hangs_up: false,
+            record_errors: 0,
         }
     }
 
@@ -492,7 +497,7 @@ impl<'a> Appends<'a> {
                 Some(registry) => registry,
                 None => return Attempt::NeedsRegistry,
             };
-            return Attempt::Done(check.reject(replica, findings, registry));
+            return Attempt::Done(self.limit_errors(check.reject(replica, findings, registry)));
         }
         let response = self.append_validated(replica, batch.records, validated, guard);
         if response.error_code == ErrorCode::NONE {
@@ -540,9 +545,17 @@ impl<'a> Appends<'a> {
                 if error.is_internal() {
                     tracing::error!(partition = %key, %error, "failed to append records");
                 }
-                rejected(key.partition, &error)
+                self.limit_errors(rejected(key.partition, &error))
             }
         }
+    }
+
+    /// Drops the record errors beyond [`RECORD_ERRORS_MAX`]. The batch keeps its own error.
+    fn limit_errors(&mut self, mut response: PartitionProduceResponse) -> PartitionProduceResponse {
+        response.record_errors.truncate(RECORD_ERRORS_MAX - self.record_errors);
+        response.record_errors.shrink_to_fit();
+        self.record_errors += response.record_errors.len();
+        response
     }
 }
 

@@ -1,5 +1,6 @@
 //! CreateTopics.
 
+use barnabas_controller::RECORDS_PER_OPERATION_MAX;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
@@ -22,6 +23,15 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     mut request: CreateTopicsRequest,
 ) -> CreateTopicsResponse {
+    if request.topics.len() > RECORDS_PER_OPERATION_MAX {
+        let message = format!("a request can write at most {RECORDS_PER_OPERATION_MAX} records");
+        let names = request.topics.into_iter().map(|topic| topic.name);
+        let error_for = |name| error_result(name, ErrorCode::POLICY_VIOLATION, message.clone());
+        return CreateTopicsResponse {
+            throttle_time_ms: 0,
+            topics: names.map(error_for).collect(),
+        };
+    }
     let rejected = take_overridden_topics(ctx, &mut request.topics);
     let mut response = CreateTopicsResponse::default();
     if rejected.is_empty() || !request.topics.is_empty() {

@@ -85,3 +85,9 @@ fn rejects_unknown_resources() {
     assert_eq!(code(16, "s"), ErrorCode::NONE);
     assert_eq!(code(77, "x"), ErrorCode::INVALID_REQUEST);
 }
+
+#[test]
+fn encoded_response_has_the_versions_of_the_plain_one() {
+    assert_eq!(EncodedResponse::VERSIONS, DescribeConfigsResponse::VERSIONS);
+    assert_eq!(EncodedResponse::FLEXIBLE, DescribeConfigsResponse::FLEXIBLE);
+}

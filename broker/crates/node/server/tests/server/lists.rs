@@ -1,0 +1,256 @@
+//! Requests with long lists: their counts and their memory.
+
+use barnabas_metadata::record::MetadataRecord;
+use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_runtime::backpressure;
+use barnabas_runtime::fair::FairPermit;
+use barnabas_server::access::{ListMemory, Principal};
+use barnabas_server::node::HttpApis;
+use barnabas_storage::SimDisk;
+use barnabas_wire::api::describe_configs::DescribeConfigsResource;
+use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
+use barnabas_wire::api::{
+    self, DescribeConfigsRequest, DescribeUserScramCredentialsRequest, FetchRequest,
+    OffsetFetchRequest,
+};
+use barnabas_wire::{Arbitrary, Decoder, Encoder, ErrorCode, Extent, Request, Source, Uuid};
+use futures::FutureExt;
+use tokio::time::timeout;
+
+use crate::support::{
+    Broker, Builder, LocalClient, TIMEOUT, connection, deny_by_default, parts, records, requests,
+};
+
+const STATED: usize = 100_000;
+const MIB: usize = 1 << 20;
+const TOPIC_ID: Uuid = Uuid([9; 16]);
+
+/// Starts a broker with the topic `t`, whose inter-broker listener is `SHARED`.
+async fn start(memory_mib: usize, configs: &[(&str, &str)]) -> Broker {
+    let mut metadata: Vec<MetadataRecord> = vec![records::broker(1, "127.0.0.1", 9092).into()];
+    metadata.extend(records::topic("t", TOPIC_ID, 1, &[1]));
+    metadata.extend(records::configs("t", configs));
+    builder(memory_mib, false).start(&metadata).await
+}
+
+fn builder(memory_mib: usize, denies: bool) -> Builder<'static> {
+    Builder::new(parts()).on_sim_disk(SimDisk::new(1)).customize(move |node| {
+        node.security.list_memory = ListMemory::new(Some(memory_mib * MIB));
+        node.http_apis = HttpApis::new("SHARED", []);
+        if denies {
+            node.security.authorizer = deny_by_default();
+        }
+    })
+}
+
+fn client(broker: &Broker) -> LocalClient {
+    broker.local("PLAINTEXT", ListenerRole::Broker)
+}
+
+/// The reason for which the broker closes the connection.
+async fn refusal(client: &LocalClient, version: i16, request: &impl Request) -> String {
+    client.start(version, request).await.map(drop).unwrap_err().to_string()
+}
+
+/// Takes all 32 MiB of a broker with 256 MiB.
+async fn exhaust(broker: &Broker) -> FairPermit {
+    let extent = Extent { memory: 4 * MIB, ..Extent::default() };
+    broker.node.security.list_memory.reserve(&Principal::user("other"), extent).await.unwrap()
+}
+
+fn fetch(partitions: usize) -> FetchRequest {
+    requests::fetch("t", TOPIC_ID, &Vec::from_iter((0..).take(partitions).map(|it| (it, 0))))
+}
+
+fn describe(resource_type: i8, name: &str, count: usize) -> DescribeConfigsRequest {
+    let resource =
+        DescribeConfigsResource { resource_type, resource_name: name.into(), ..Default::default() };
+    DescribeConfigsRequest { resources: vec![resource; count], ..Default::default() }
+}
+
+/// Each entry adds the same memory, so two short lists give the extent of a long one.
+fn check_every_list<R: Request + Arbitrary>(memory: &ListMemory) {
+    for version in R::VERSIONS.iter() {
+        let measure = |list, length| {
+            let (mut source, mut encoder) = (Source::with_long_list(list, length), Encoder::new());
+            R::arbitrary(&mut source, R::version(version)).encode(&mut encoder, version).unwrap();
+            let (_, extent) = Decoder::new(encoder.into_bytes()).outline::<R>(version, 99).unwrap();
+            (list < source.lists()).then_some(extent)
+        };
+        for (one, two) in (0..).map_while(|list| measure(list, 1).zip(measure(list, 2))) {
+            let extent = Extent {
+                entries: one.entries + STATED,
+                longest: STATED,
+                memory: one.memory + (two.memory - one.memory) * STATED,
+            };
+            let reserved = memory.reserve(&Principal::anonymous(), extent).now_or_never();
+            assert_eq!(reserved.unwrap().map(drop), Ok(()), "{} {version}", R::NAME);
+        }
+    }
+}
+
+#[test]
+fn every_list_fits_into_1_gib_at_the_stated_count() {
+    let memory = ListMemory::new(Some(1024 * MIB));
+    macro_rules! visit {
+        ($($request:ident)*) => { $(check_every_list::<api::$request>(&memory);)* };
+    }
+    barnabas_wire::for_each_request!(visit);
+}
+
+#[tokio::test]
+async fn serves_the_stated_counts_and_no_more() {
+    let broker = start(1024, &[]).await;
+    let client = client(&broker);
+    let mut request = fetch(2);
+    request.topics = vec![request.topics[0].clone(); STATED];
+    let response = client.call(12, &request).await;
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    let mut codes: Vec<_> = partitions.map(|it| (it.partition_index, it.error_code)).collect();
+    codes.truncate(2);
+    assert_eq!(codes, [(0, ErrorCode::NONE), (1, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]);
+
+    request.topics[0] = fetch(3).topics.remove(0);
+    let reason = refusal(&client, 12, &request).await;
+    assert!(reason.contains("Fetch") && reason.contains("300000 entries in its lists"), "{reason}");
+    let reason = refusal(&client, 12, &fetch(STATED + 1)).await;
+    assert!(reason.contains("100000 entries in one list"), "{reason}");
+}
+
+#[tokio::test]
+async fn serves_10_000_groups_with_short_names_in_256_mib() {
+    let broker = start(256, &[]).await;
+    let ids = Vec::from_iter((0..10_000).map(|id| id.to_string()));
+    let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
+    let groups = ids.iter().cloned().map(group).collect();
+    let response = broker.call(8, &OffsetFetchRequest { groups, ..Default::default() }).await;
+    assert!(response.groups.iter().map(|group| &group.group_id).eq(&ids));
+}
+
+#[tokio::test]
+async fn returns_an_error_if_the_response_can_explain_it() {
+    let broker = start(1024, &[]).await;
+    let users = Some(vec![Default::default(); STATED + 1]);
+    let response = broker.call(0, &DescribeUserScramCredentialsRequest { users }).await;
+    assert_eq!((response.error_code, response.results.len()), (ErrorCode::INVALID_REQUEST, 0));
+    assert!(response.error_message.unwrap().contains("100000 entries in one list"));
+
+    // This version has errors only for each key.
+    let coordinator_keys = vec![String::new(); STATED + 1];
+    let request = api::FindCoordinatorRequest { coordinator_keys, ..Default::default() };
+    assert!(refusal(&client(&broker), 4, &request).await.contains("in one list"));
+}
+
+#[tokio::test]
+async fn creates_no_topic_if_a_request_has_too_many() {
+    let broker = start(1024, &[]).await;
+    let topics = (0..10_001).map(|index| requests::topic(&format!("n{index}"), 1, 1, &[]));
+    let response = broker.call(7, &requests::create_topics(Vec::from_iter(topics))).await;
+    assert_eq!(response.topics.len(), 10_001);
+    assert!(response.topics.iter().all(|it| it.error_code == ErrorCode::POLICY_VIOLATION));
+    assert!(broker.quorum.image().await.topics.by_name("n0").is_none());
+}
+
+#[tokio::test]
+async fn small_broker_refuses_a_produce_that_cannot_fit_without_appending() {
+    let broker = start(256, &[]).await;
+    let one = requests::produce("t", TOPIC_ID, 0, requests::plain_record(broker.now_ms(), b""));
+    let mut request = one.clone();
+    request.topic_data[0].partition_data =
+        vec![one.topic_data[0].partition_data[0].clone(); STATED];
+    let reason = refusal(&client(&broker), 9, &request).await;
+    assert!(reason.contains("this broker has 32 MiB"), "{reason}");
+    let response = broker.call(9, &one).await;
+    assert_eq!(response.responses[0].partition_responses[0].base_offset, 0);
+}
+
+#[tokio::test]
+async fn only_long_lists_of_clients_wait_for_memory() {
+    let broker = start(256, &[]).await;
+    let held = exhaust(&broker).await;
+    let (long, client) = (fetch(5_000), client(&broker));
+    let replica = FetchRequest { replica_id: 2, ..long.clone() };
+    let shared = broker.local("SHARED", ListenerRole::Broker);
+    let mut waiting =
+        [client.start(12, &long), client.start(12, &replica), shared.start(12, &long)];
+    for pending in &mut waiting {
+        let (polled, is_paused) = backpressure::detect(|| pending.as_mut().now_or_never());
+        assert!(polled.is_none() && is_paused);
+    }
+
+    let internal = LocalClient::new(&broker.node, internal());
+    for (sender, request) in [(&client, &fetch(1_000)), (&shared, &replica), (&internal, &long)] {
+        let response = timeout(TIMEOUT, sender.call(12, request)).await.unwrap();
+        assert_eq!(response.responses[0].partitions.len(), request.topics[0].partitions.len());
+    }
+
+    drop(held);
+    for pending in waiting {
+        pending.await.unwrap();
+    }
+    assert!(exhaust(&broker).now_or_never().is_some(), "requests should return their memory");
+}
+
+fn internal() -> ConnectionContext {
+    let context = connection(Principal::anonymous(), "INTERNAL", ListenerRole::Broker);
+    ConnectionContext { is_internal: true, ..context }
+}
+
+#[tokio::test]
+async fn counts_do_not_apply_to_authorized_nodes() {
+    let request = FetchRequest { replica_id: 2, ..fetch(STATED + 1) };
+    let broker = start(256, &[]).await;
+    let response = LocalClient::new(&broker.node, internal()).call(12, &request).await;
+    assert_eq!(response.responses[0].partitions.len(), STATED + 1);
+
+    let broker = builder(256, true).start(&[]).await;
+    broker.node.security.authorizer.apply(&broker.node.cluster.image.load().acls);
+    for sender in
+        [LocalClient::new(&broker.node, internal()), broker.local("SHARED", ListenerRole::Broker)]
+    {
+        assert!(refusal(&sender, 12, &request).await.contains("in one list"));
+    }
+}
+
+#[tokio::test]
+async fn fetch_does_not_hold_memory_for_its_whole_wait() {
+    let broker = start(256, &[]).await;
+    let mut request = FetchRequest { min_bytes: 1, max_wait_ms: i32::MAX, ..fetch(1) };
+    request.topics = vec![request.topics[0].clone(); 5_000];
+    let response = timeout(TIMEOUT, broker.call(12, &request)).await.unwrap();
+    assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::NONE);
+}
+
+#[tokio::test]
+async fn limits_the_record_errors_of_a_produce() {
+    let broker = start(256, &[("cleanup.policy", "compact")]).await;
+    let mut batch = BatchBuilder::new(BatchOptions::default());
+    for _ in 0..1_000 {
+        batch.append(broker.now_ms(), None, None);
+    }
+    let mut request = requests::produce("t", TOPIC_ID, 0, batch.build().to_bytes());
+    request.topic_data = vec![request.topic_data[0].clone(); 12];
+    let response = broker.call(9, &request).await;
+    let results = Vec::from_iter(response.responses.iter().map(|it| &it.partition_responses[0]));
+    assert!(results.iter().all(|it| it.error_code == ErrorCode::INVALID_RECORD));
+    assert!(results.iter().all(|it| it.error_message.is_some()));
+    assert_eq!(results.iter().map(|it| it.record_errors.len()).sum::<usize>(), 10_000);
+}
+
+#[tokio::test]
+async fn describes_configs_in_pieces_up_to_a_share_of_the_memory() {
+    let broker = start(12, &[("retention.ms", "5")]).await;
+    let mut socket = broker.connect().await;
+    let one = socket.call(4, &describe(2, "t", 1)).await.results.remove(0);
+    let value = |name| one.configs.iter().find(|it| it.name == name)?.value.as_deref();
+    assert_eq!(value("retention.ms"), Some("5"));
+    let results = socket.call(4, &describe(2, "t", 2_000)).await.results;
+    assert!(results.len() == 2_000 && results.iter().all(|result| *result == one));
+
+    let client = client(&broker);
+    let reason = refusal(&client, 4, &describe(2, "t", 4_000)).await;
+    assert!(reason.contains("its response exceeds 4 MiB"), "{reason}");
+    let reason = refusal(&client, 4, &describe(4, "1", 10_001)).await;
+    assert!(reason.contains("10000 entries other than topics and groups"), "{reason}");
+}
