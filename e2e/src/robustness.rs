@@ -23,7 +23,7 @@ use barnabas_wire::{Request, encode_request};
 
 /// Maximum growth of the broker's resident memory.
 const GROWTH_MAX_MIB: f64 = 100.0;
-/// The default depends on the machine's memory, and is at least this.
+/// The default depends on the machine's memory.
 const REQUEST_MEMORY: &str = "queued.max.request.bytes=104857600";
 /// Response timeout of the well-behaved client.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,5 +1,8 @@
 //! Connection state machine. Requests run concurrently, and responses are sent in request order.
 
+mod close_reason;
+mod slot;
+
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io;
@@ -10,21 +13,23 @@ use std::time::Duration;
 
 use barnabas_runtime::backpressure;
 use barnabas_runtime::network::Stream;
-use barnabas_wire::{FrameBuffer, FrameError};
+use barnabas_wire::FrameBuffer;
 use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 
+use self::close_reason::CloseReason;
+use self::slot::{RequestSlot, poll_request};
+use crate::backlog::{Backlog, Unsent};
 use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
-use crate::response_memory::ResponseCharge;
 use crate::sockets::Socket;
 use crate::tenant_shares::{TENANT_SLICE, TenantShare, TenantShares};
 use crate::wake_filter::WakeFilter;
 use crate::{
-    BadRequest, BusyTime, Closer, CompletedRequest, ConnectionContext, Connections, Limits,
-    Pending, RequestMemory, RequestOrder, Service, Session,
+    BusyTime, Closer, CompletedRequest, ConnectionContext, Connections, Limits, Pending,
+    RequestMemory, RequestOrder, Service, Session,
 };
 
 /// How long requests keep running after their connection has closed: twice the time for which a
@@ -40,37 +45,6 @@ const FAST_BYTES: usize = 48 << 10;
 const FAST_TIME: Duration = Duration::from_millis(10);
 /// How long a recalled client has to read its last responses.
 const LINGER_MAX: Duration = Duration::from_secs(5);
-
-#[derive(Debug, thiserror::Error)]
-enum CloseReason {
-    #[error("closed by the client")]
-    Closed,
-    #[error("idle timeout expired")]
-    Idle,
-    #[error("a request made no progress for too long")]
-    Stalled,
-    #[error("a request arrived too slowly")]
-    Slow,
-    #[error("the broker is shutting down")]
-    Stopped,
-    #[error("its credential was revoked")]
-    Revoked,
-    #[error("the client has to refresh its metadata")]
-    Recalled,
-    #[error("a request that expects no response failed")]
-    FatalRequest,
-    #[error(
-        "the broker's last connections are reserved for other tenants; close connections, or \
-         raise max.connections and the file limit (ulimit -n)"
-    )]
-    OverShare,
-    #[error(transparent)]
-    Frame(#[from] FrameError),
-    #[error(transparent)]
-    Request(#[from] BadRequest),
-    #[error(transparent)]
-    Io(#[from] io::Error),
-}
 
 /// Serves a connection until either side closes it.
 ///
@@ -106,28 +80,10 @@ pub async fn serve(
             _ = Box::pin(timeout(LINGER_MAX, connection.socket.linger())) => {}
         }
     }
-    match end {
-        CloseReason::Closed
-        | CloseReason::Idle
-        | CloseReason::Stopped
-        | CloseReason::Revoked
-        | CloseReason::Recalled
-        | CloseReason::Io(_) => {
-            tracing::debug!(%peer, reason = %end, "connection closed");
-        }
-        CloseReason::Stalled
-        | CloseReason::Slow
-        | CloseReason::FatalRequest
-        | CloseReason::OverShare
-        | CloseReason::Frame(_)
-        | CloseReason::Request(_) => {
-            if let Some(left_out) = connections.admit_warning(peer.ip()) {
-                tracing::warn!(%peer, reason = %end, left_out, "connection closed");
-            } else {
-                tracing::info!(%peer, reason = %end, "connection closed");
-            }
-        }
+    if matches!(end, CloseReason::Unread) {
+        connection.socket.discard_on_close();
     }
+    end.log(peer, connections);
     // Drop the session last: its requests may still need its resources.
     let (_session, mut orphans) = connection.close();
     tokio::select! {
@@ -163,13 +119,10 @@ struct Connection {
     input: FrameBuffer,
     /// Memory for the request that is arriving.
     grant: MemoryGrant,
-    /// The pool to switch to after authentication. `None` once authenticated.
-    authenticated_memory: Option<Arc<RequestMemory>>,
-    /// The pool to switch to for a delegated client or a tenant, which must not hold the brokers'
-    /// memory.
-    client_memory: Option<Arc<RequestMemory>>,
-    /// The pool to switch to for a node. `None` once the connection has switched.
-    node_memory: Option<Arc<RequestMemory>>,
+    /// Whether requests use one of the next two pools.
+    is_authenticated: bool,
+    client_memory: Arc<RequestMemory>,
+    node_memory: Arc<RequestMemory>,
     tenants: Arc<TenantShares>,
     /// `None` unless the client belongs to a tenant.
     share: Option<TenantShare>,
@@ -180,7 +133,9 @@ struct Connection {
     /// Running requests whose responses will be discarded.
     orphans: Vec<Pending>,
     outbox: Outbox,
-    charge: ResponseCharge,
+    backlog: Backlog,
+    /// Memory of the query that waits for its turn.
+    query_grant: Option<MemoryGrant>,
     timer: Pin<Box<Sleep>>,
     /// Time of the last read, write or unmute.
     active: Instant,
@@ -222,53 +177,6 @@ enum Output {
     Closed,
 }
 
-enum RequestSlot {
-    /// Starts on reaching the head of the queue.
-    Deferred {
-        pending: Pending,
-        outlives: bool,
-        frame_bytes: usize,
-    },
-    /// The flag is the result of [`Session::outlives_connection`]. Only a request that started
-    /// behind an unfinished one has a filter, which costs an allocation.
-    Running(Pending, bool, Option<WakeFilter>),
-    Done(CompletedRequest),
-}
-
-fn poll_request(
-    pending: &mut Pending,
-    filter: Option<&mut WakeFilter>,
-    cx: &mut Context<'_>,
-) -> Poll<Result<CompletedRequest, BadRequest>> {
-    match filter {
-        Some(filter) => filter.poll(pending.as_mut(), cx),
-        None => pending.as_mut().poll(cx),
-    }
-}
-
-impl RequestSlot {
-    fn start(
-        mut pending: Pending,
-        outlives: bool,
-        mut filter: Option<WakeFilter>,
-        cx: &mut Context<'_>,
-    ) -> Result<Self, BadRequest> {
-        Ok(match poll_request(&mut pending, filter.as_mut(), cx) {
-            Poll::Ready(completed) => Self::Done(completed?),
-            Poll::Pending => Self::Running(pending, outlives, filter),
-        })
-    }
-
-    /// Memory held, in bytes.
-    fn memory(&self) -> usize {
-        match self {
-            Self::Deferred { frame_bytes, .. } => *frame_bytes,
-            Self::Running(..) => 0,
-            Self::Done(completed) => completed.memory(),
-        }
-    }
-}
-
 impl Connection {
     fn new(
         stream: Box<dyn Stream>,
@@ -279,18 +187,14 @@ impl Connection {
         let active = Instant::now();
         let limits = connections.limits;
         let armed = active + limits.max_idle;
-        let memory = connections.request_memory(context.is_internal);
+        let memory = &connections.client_memory;
         let socket = connections.sockets.add(stream, context.role);
-        let charge = ResponseCharge::new(&connections.response_memory, context.is_encrypted);
         let closer = context.closer.clone();
         let session = service.connect(context);
         let mut input = FrameBuffer::for_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
-        let (memory, authenticated_memory) = if session.is_unauthenticated() {
-            (&connections.unauthenticated_memory, Some(Arc::clone(memory)))
-        } else {
-            (memory, None)
-        };
+        let is_authenticated = !session.is_unauthenticated();
+        let memory = if is_authenticated { memory } else { &connections.unauthenticated_memory };
         Self {
             socket,
             closer,
@@ -298,16 +202,17 @@ impl Connection {
             limits,
             input,
             grant: MemoryGrant::new(Arc::clone(memory)),
-            authenticated_memory,
-            client_memory: Some(Arc::clone(&connections.client_memory)),
-            node_memory: Some(Arc::clone(&connections.internal_memory)),
+            is_authenticated,
+            client_memory: Arc::clone(&connections.client_memory),
+            node_memory: Arc::clone(&connections.internal_memory),
             tenants: Arc::clone(&connections.tenants),
             share: None,
             progress: None,
             requests: VecDeque::new(),
             orphans: Vec::new(),
             outbox: Outbox::default(),
-            charge,
+            backlog: Backlog::new(&connections.response_memory),
+            query_grant: None,
             timer: Box::pin(sleep_until(armed)),
             active,
             armed,
@@ -337,6 +242,7 @@ impl Connection {
 
     /// Discards all responses and cancels requests without side effects.
     fn abandon_requests(&mut self) {
+        self.query_grant = None;
         for slot in self.requests.drain(..) {
             if let RequestSlot::Running(pending, true, _) = slot {
                 self.orphans.push(pending);
@@ -406,18 +312,10 @@ impl Connection {
         loop {
             self.start_requests(cx, slice, &mut slice_end)?;
             self.collect_responses(cx)?;
-            let before = self.outbox.sent();
-            let written = self.socket.poll(cx, |cx, stream| self.outbox.poll_write(cx, stream));
-            if before != self.outbox.sent() {
-                self.active = Instant::now();
-                self.session.record_sent(self.outbox.sent() - before);
-            }
-            self.charge.set(written.is_pending().then(|| self.unsent()));
-            if let Poll::Ready(result) = written {
-                result?;
-            }
+            self.write(cx)?;
             self.close_output(cx);
-            let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred { .. }));
+            let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred { .. }))
+                && !self.backlog.is_waiting();
             if (is_due && self.may_start_deferred()) || (self.may_start() && self.input.has_frame())
             {
                 // The write freed capacity for more buffered requests.
@@ -438,7 +336,7 @@ impl Connection {
                 self.track_progress();
                 return Ok(());
             }
-            if self.poll_memory(cx).is_pending() {
+            if self.poll_memory(cx)?.is_pending() {
                 self.track_progress();
                 return Ok(());
             }
@@ -458,6 +356,28 @@ impl Connection {
         }
     }
 
+    /// Writes what the socket takes, and charges what the client has yet to read.
+    fn write(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+        let before = self.outbox.sent();
+        let is_evicted = self.socket.poll(cx, |cx, stream| {
+            let is_written = self.outbox.poll_write(cx, stream)?.is_ready();
+            let (sent, waits_for_disk) = (self.outbox.sent(), self.outbox.waits_for_disk());
+            let unsent = Unsent { is_written, waits_for_disk, sent };
+            if !self.backlog.is_blocked(cx, &**stream, &unsent) {
+                self.backlog.release();
+                return Poll::Ready(Ok(false));
+            }
+            let queued: usize = self.requests.iter().map(RequestSlot::memory).sum();
+            let heap_bytes = self.outbox.allocated() + queued;
+            Poll::Ready(Ok(self.backlog.charge(cx, &*self.session, stream, &unsent, heap_bytes)))
+        });
+        if before != self.outbox.sent() {
+            self.active = Instant::now();
+            self.session.record_sent(self.outbox.sent() - before);
+        }
+        if is_evicted? == Poll::Ready(true) { Err(CloseReason::Unread) } else { Ok(()) }
+    }
+
     /// Ignores errors, because requests may have arrived before the client reset the connection.
     fn close_output(&mut self, cx: &mut Context<'_>) {
         if self.output == Output::Closing
@@ -469,12 +389,18 @@ impl Connection {
     }
 
     /// Waits until there is memory for the rest of the request that is arriving.
-    fn poll_memory(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let Some(size) = self.input.frame_size() else { return Poll::Ready(()) };
+    fn poll_memory(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
+        let Some(size) = self.input.frame_size() else { return Poll::Ready(Ok(())) };
         let waited = self.grant.is_waiting();
         let will_reserve = size > UNRESERVED_MAX && !waited && !self.grant.is_held();
-        if let Some(memory) = self.node_memory.take_if(|_| will_reserve && self.session.is_node()) {
-            self.grant = MemoryGrant::new(memory);
+        if will_reserve && self.is_authenticated {
+            let memory =
+                if self.session.is_node() { &self.node_memory } else { &self.client_memory };
+            let max = memory.request_bytes_max();
+            if size > max {
+                return Poll::Ready(Err(CloseReason::OverMemory { size, max }));
+            }
+            self.grant = MemoryGrant::new(Arc::clone(memory));
         }
         if self.grant.poll_take(cx, size, || self.session.principal()).is_pending() {
             self.try_overtake(size);
@@ -486,7 +412,7 @@ impl Connection {
             // Restart the stall timer: the delay was not caused by the peer.
             self.active = Instant::now();
         }
-        Poll::Ready(())
+        Poll::Ready(Ok(()))
     }
 
     /// Lets a request that has arrived in the socket buffer overtake slow uploads. More input does
@@ -566,6 +492,7 @@ impl Connection {
             self.last_order = self.session.order(&frame);
             let is_deferred = self.last_order != RequestOrder::Concurrent && self.is_busy();
             let outlives = self.session.outlives_connection(&frame);
+            let is_large = self.session.has_large_response(&frame);
             let pending = self.session.start(frame)?;
             if self.session.is_recalled() {
                 self.draining = Some(Drain::Recall);
@@ -575,7 +502,12 @@ impl Connection {
             self.input.set_max_frame(max_frame);
             self.follow_identity()?;
             let slot = if is_deferred {
-                RequestSlot::Deferred { pending, outlives, frame_bytes }
+                RequestSlot::Deferred { pending, outlives, frame_bytes, is_large }
+            } else if is_large
+                && !self.backlog.admits_query(cx, &*self.session, frame_bytes, self.requests.len())
+            {
+                self.query_grant = grant;
+                RequestSlot::Deferred { pending, outlives, frame_bytes, is_large }
             } else {
                 let filter = self.is_busy().then(WakeFilter::default);
                 let (slot, is_paused) =
@@ -601,11 +533,9 @@ impl Connection {
             self.share = joined.transpose()?;
             self.mute(self.session.inherited_throttle());
         }
-        let memory = self.authenticated_memory.take_if(|_| !self.session.is_unauthenticated());
-        let client =
-            self.client_memory.take_if(|_| self.share.is_some() || self.session.is_delegated());
-        if let Some(memory) = client.or(memory) {
-            self.grant = MemoryGrant::new(memory);
+        if !self.is_authenticated && !self.session.is_unauthenticated() {
+            self.is_authenticated = true;
+            self.grant = MemoryGrant::new(Arc::clone(&self.client_memory));
         }
         Ok(())
     }
@@ -617,19 +547,45 @@ impl Connection {
     /// Moves completed responses to the outbox in order, and starts the requests deferred behind
     /// them.
     fn collect_responses(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
-        while let Some(slot) = self.requests.pop_front() {
-            match slot {
-                RequestSlot::Done(completed) => self.send(completed)?,
-                RequestSlot::Deferred { pending, outlives, .. } if self.may_start_deferred() => {
+        while self.may_advance_queue(cx) {
+            match self.requests.pop_front() {
+                Some(RequestSlot::Done(completed)) => {
+                    self.backlog.responded();
+                    self.send(completed)?;
+                }
+                Some(RequestSlot::Deferred { pending, outlives, .. }) => {
+                    let _grant = self.query_grant.take();
                     self.requests.push_front(RequestSlot::start(pending, outlives, None, cx)?);
                 }
-                RequestSlot::Deferred { .. } | RequestSlot::Running(..) => {
-                    self.requests.push_front(slot);
-                    break;
-                }
+                _ => break,
             }
         }
         Ok(())
+    }
+
+    /// Whether the oldest request is done and may be sent, or is deferred and may start.
+    fn may_advance_queue(&mut self, cx: &Context<'_>) -> bool {
+        let waited = self.backlog.is_waiting();
+        let may_advance = match self.requests.front() {
+            None | Some(RequestSlot::Running(..)) => false,
+            Some(RequestSlot::Done(completed)) => {
+                !completed.has_files() || self.backlog.admits_records(cx, &*self.session)
+            }
+            Some(RequestSlot::Deferred { .. }) if !self.may_start_deferred() => {
+                // A client that does not read must keep neither from others.
+                self.backlog.cancel_query();
+                self.query_grant = None;
+                false
+            }
+            Some(RequestSlot::Deferred { is_large, frame_bytes, .. }) => {
+                !is_large || self.backlog.admits_query(cx, &*self.session, *frame_bytes, 0)
+            }
+        };
+        if waited && may_advance {
+            // Restart the stall timer: the delay was not caused by the peer.
+            self.active = Instant::now();
+        }
+        may_advance
     }
 
     fn send(&mut self, completed: CompletedRequest) -> io::Result<()> {
@@ -673,7 +629,8 @@ impl Connection {
             && !self.must_yield
             && (self.last_order != RequestOrder::Exclusive || self.requests.is_empty())
             && self.requests.len() < self.limits.max_in_flight
-            && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())
+            && (self.grant.is_held()
+                || (self.unsent() < self.limits.max_unsent_bytes && !self.backlog.is_waiting()))
     }
 
     /// Bytes held by unsent responses, including queued ones, and by deferred requests.
@@ -732,8 +689,8 @@ impl Connection {
         Poll::Pending
     }
 
-    /// Whether the connection is waiting for the rest of a request. Responses are subject only to
-    /// the idle timeout, since a consumer may pause reading while it processes records.
+    /// Whether the connection is waiting for the rest of a request. While there is memory for
+    /// them, responses are subject only to the idle timeout: a consumer may pause reading.
     fn is_sending(&self) -> bool {
         self.input.is_partial() && self.may_read() && !self.grant.is_waiting()
     }

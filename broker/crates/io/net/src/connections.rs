@@ -7,6 +7,7 @@ use barnabas_runtime::{Unpoisoned, machine};
 use tokio::time::Instant;
 
 use crate::handshake_budget::HandshakeBudget;
+use crate::headroom::Headroom;
 use crate::sockets::Sockets;
 use crate::tenant_shares::TenantShares;
 use crate::{
@@ -50,11 +51,17 @@ impl Connections {
     /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: Limits, admitted: ConnectionLimits) -> Self {
-        let gate = Arc::new(ConnectionGate::new(admitted));
-        let memory_limit = machine::memory_bytes();
-        let available = memory_limit.filter(|_| limits.scales_queued_bytes);
-        let share = available.unwrap_or(0) / REQUEST_MEMORY_DIVISOR;
-        if let Some(memory_limit) = memory_limit
+        let headroom = machine::memory_bytes().map(|it| Headroom::new(it, machine::resident_bytes));
+        Self::with_headroom(limits, admitted, headroom)
+    }
+
+    pub(super) fn with_headroom(
+        limits: Limits,
+        admitted: ConnectionLimits,
+        headroom: Option<Headroom>,
+    ) -> Self {
+        let (gate, headroom) = (Arc::new(ConnectionGate::new(admitted)), headroom.map(Arc::new));
+        if let Some(memory_limit) = headroom.as_ref().map(|it| it.limit)
             && !limits.scales_queued_bytes
             && limits.max_queued_bytes > Some(memory_limit)
         {
@@ -63,16 +70,18 @@ impl Connections {
                 "queued.max.request.bytes exceeds the memory limit; unset it"
             );
         }
-        let queued_bytes = limits.max_queued_bytes.map(|bytes| bytes.max(share));
+        let scaling = headroom.clone().filter(|_| limits.scales_queued_bytes);
+        let scaled_bytes = scaling.as_ref().map(|it| it.limit / REQUEST_MEMORY_DIVISOR);
+        let queued_bytes = scaled_bytes.or(limits.max_queued_bytes);
         Self {
             limits,
             tenants: TenantShares::new(Arc::clone(&gate), machine::cores()),
             gate,
             rate_limiter: ConnectionRateLimiter::new(limits.rate_window),
-            client_memory: Arc::new(RequestMemory::new(queued_bytes)),
+            client_memory: Arc::new(RequestMemory::new(queued_bytes).within(scaling)),
             internal_memory: Arc::new(RequestMemory::new(queued_bytes)),
             unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),
-            response_memory: ResponseMemory::new(memory_limit),
+            response_memory: ResponseMemory::new(headroom.as_ref()),
             sockets: Arc::default(),
             client_handshakes: HandshakeBudget::default(),
             internal_handshakes: HandshakeBudget::default(),
@@ -95,10 +104,5 @@ impl Connections {
     /// CPU time for the handshake of a connection.
     pub(super) fn handshake_budget(&self, is_internal: bool) -> &HandshakeBudget {
         if is_internal { &self.internal_handshakes } else { &self.client_handshakes }
-    }
-
-    /// Memory for the unfinished requests of a connection.
-    pub(super) fn request_memory(&self, is_internal: bool) -> &Arc<RequestMemory> {
-        if is_internal { &self.internal_memory } else { &self.client_memory }
     }
 }

@@ -4,6 +4,7 @@
 
 mod address_limits;
 mod arrivals;
+mod backlog;
 mod busy_time;
 mod closer;
 mod connection;
@@ -12,6 +13,7 @@ mod context;
 mod encryption;
 mod handshake;
 mod handshake_budget;
+mod headroom;
 mod limits;
 mod listener;
 mod log_limit;
@@ -19,6 +21,7 @@ mod memory;
 mod outbox;
 mod pace;
 mod paged_file;
+mod response_ledger;
 mod response_memory;
 mod role;
 mod service;

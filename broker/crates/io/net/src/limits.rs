@@ -17,7 +17,7 @@ pub struct Limits {
     /// `queued.max.request.bytes`: memory for partial requests of all clients; `None` is unlimited.
     /// Inter-node connections have a separate pool of the same size.
     pub max_queued_bytes: Option<usize>,
-    /// Whether `max_queued_bytes` is only a minimum, and grows with the memory limit.
+    /// Whether the memory limit, if it is known, replaces `max_queued_bytes`.
     pub scales_queued_bytes: bool,
     /// `max.connections` of the broker.
     pub max_connections: usize,

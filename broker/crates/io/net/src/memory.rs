@@ -11,6 +11,8 @@ use barnabas_runtime::Counted;
 use barnabas_runtime::fair::{Account, FairPermit, FairSemaphore};
 use barnabas_security::Principal;
 
+use crate::headroom::Headroom;
+
 /// Largest request that needs no reservation, in bytes. Heartbeats, metadata requests, fetches and
 /// small batches are therefore never blocked.
 pub(super) const UNRESERVED_MAX: usize = barnabas_wire::LARGE_FRAME;
@@ -45,7 +47,10 @@ pub struct RequestMemory {
     large: FairSemaphore,
     /// Largest request that needs no reservation.
     unreserved_max: usize,
-    is_bounded: bool,
+    /// The budget; `usize::MAX` if unlimited.
+    total: usize,
+    /// Set if the budget shrinks with the free memory.
+    headroom: Option<Arc<Headroom>>,
 }
 
 impl RequestMemory {
@@ -65,8 +70,13 @@ impl RequestMemory {
             arrived_used: Arc::default(),
             large: FairSemaphore::new((total - ordinary - arrived_max).max(1), 0),
             unreserved_max: UNRESERVED_MAX,
-            is_bounded: max.is_some(),
+            total,
+            headroom: None,
         }
+    }
+
+    pub(super) fn within(self, headroom: Option<Arc<Headroom>>) -> Self {
+        Self { headroom, ..self }
     }
 
     pub(super) fn for_unauthenticated() -> Self {
@@ -79,21 +89,39 @@ impl RequestMemory {
     /// Reserved bytes.
     #[must_use]
     pub fn used(&self) -> usize {
-        self.fast_used.load(Ordering::Relaxed)
+        let units = self.fast_used.load(Ordering::Relaxed)
             + self.arrived_used.load(Ordering::Relaxed)
             + self.ordinary.used()
-            + self.large.used()
+            + self.large.used();
+        (units as u128 * self.usable() as u128 / self.total.max(1) as u128) as usize
+    }
+
+    /// The size above which a request is rejected. It takes more memory once it is decoded.
+    pub(super) fn request_bytes_max(&self) -> usize {
+        let max = self.headroom.as_ref().map(|it| self.total.min(it.free() / 2));
+        max.unwrap_or(usize::MAX).max(ORDINARY_MAX)
+    }
+
+    /// The part of the budget that the free memory allows.
+    fn usable(&self) -> usize {
+        self.headroom.as_ref().map_or(self.total, |it| it.share().min(self.total)).max(1)
+    }
+
+    /// What a request takes from the pools. Their sizes are fixed, so requests weigh more instead
+    /// when memory is short.
+    fn units(&self, size: usize) -> usize {
+        (size as u128 * self.total as u128 / self.usable() as u128) as usize
     }
 
     pub(super) fn is_bounded(&self) -> bool {
-        self.is_bounded
+        self.total != usize::MAX
     }
 
     fn take_fast(&self, size: usize) -> Option<Counted<Arc<AtomicUsize>>> {
         if size > ORDINARY_MAX || self.waiting.load(Ordering::Relaxed) > 0 {
             return None;
         }
-        take(&self.fast_used, size, self.fast_max)
+        take(&self.fast_used, self.units(size), self.fast_max)
     }
 
     fn pool(&self, size: usize) -> &FairSemaphore {
@@ -123,7 +151,10 @@ enum Reservation {
         size: usize,
     },
     /// Held, from a part that needs no lock.
-    Fast(Counted<Arc<AtomicUsize>>),
+    Fast {
+        _taken: Counted<Arc<AtomicUsize>>,
+        size: usize,
+    },
 }
 
 impl MemoryGrant {
@@ -144,16 +175,16 @@ impl MemoryGrant {
         }
         if !self.is_waiting() {
             if let Some(taken) = self.memory.take_fast(size) {
-                self.state = Reservation::Fast(taken);
+                self.state = Reservation::Fast { _taken: taken, size };
                 return Poll::Ready(());
             }
             let waiting =
                 Counted::new(Arc::clone(&self.memory.waiting), usize::from(size <= ORDINARY_MAX));
-            let pool = self.memory.pool(size).clone();
+            let (pool, units) = (self.memory.pool(size).clone(), self.memory.units(size));
             let account = Account::from(&principal().unwrap_or_else(Principal::anonymous));
             let acquire = async move {
                 let _waiting = waiting;
-                pool.acquire(account, size).await
+                pool.acquire(account, units).await
             };
             self.state = Reservation::Waiting(Box::pin(acquire));
         }
@@ -173,8 +204,8 @@ impl MemoryGrant {
     /// One that is only arriving fast may use half of that room.
     pub(super) fn take_arrived(&mut self, size: usize, is_complete: bool) {
         let max = self.memory.arrived_max / if is_complete { 1 } else { 2 };
-        if let Some(taken) = take(&self.memory.arrived_used, size, max) {
-            self.state = Reservation::Fast(taken);
+        if let Some(taken) = take(&self.memory.arrived_used, self.memory.units(size), max) {
+            self.state = Reservation::Fast { _taken: taken, size };
         }
     }
 
@@ -186,7 +217,7 @@ impl MemoryGrant {
     /// Moves the reservation into a new grant, if one is held.
     pub(super) fn split_off(&mut self) -> Option<Self> {
         let state = std::mem::replace(&mut self.state, Reservation::None);
-        matches!(state, Reservation::Held { .. } | Reservation::Fast(_))
+        matches!(state, Reservation::Held { .. } | Reservation::Fast { .. })
             .then(|| Self { memory: Arc::clone(&self.memory), state })
     }
 
@@ -202,14 +233,14 @@ impl MemoryGrant {
     }
 
     pub(super) fn is_held(&self) -> bool {
-        matches!(self.state, Reservation::Held { .. } | Reservation::Fast(_))
+        matches!(self.state, Reservation::Held { .. } | Reservation::Fast { .. })
     }
 
     /// The size of the request, if other connections are waiting for its memory.
     pub(super) fn contended_size(&self) -> Option<usize> {
         match &self.state {
             Reservation::Held { size, .. } if self.memory.pool(*size).has_waiters() => Some(*size),
-            Reservation::Fast(taken) if self.memory.ordinary.has_waiters() => Some(taken.amount()),
+            Reservation::Fast { size, .. } if self.memory.ordinary.has_waiters() => Some(*size),
             _ => None,
         }
     }
@@ -255,6 +286,21 @@ mod tests {
         let memory = Arc::new(RequestMemory::new(Some(500 * MIB)));
         let mut grants: Vec<_> = (0..500).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();
         assert_eq!(grants.iter_mut().filter_map(|it| take(it, MIB).then_some(())).count(), 324);
+    }
+
+    #[test]
+    fn budget_shrinks_with_the_free_memory() {
+        let admitted = |headroom| {
+            let memory = RequestMemory::new(Some(32 * MIB)).within(Some(Arc::new(headroom)));
+            let memory = Arc::new(memory);
+            let mut grants: Vec<_> =
+                (0..99).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();
+            let held = grants.iter_mut().filter_map(|it| take(it, MIB / 4).then_some(())).count();
+            assert_eq!(memory.used(), held * MIB / 4);
+            (held, memory.request_bytes_max() / MIB)
+        };
+        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(100 * MIB))), (32, 32));
+        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(224 * MIB))), (8, 16));
     }
 
     #[test]

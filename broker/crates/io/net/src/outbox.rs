@@ -67,6 +67,8 @@ pub(super) struct Outbox {
     items: VecDeque<Item>,
     /// Bytes of the items in memory.
     memory: usize,
+    /// Bytes sent of the first item, which stay allocated until its rest is sent.
+    spent: usize,
     /// Total bytes sent on the connection.
     sent: u64,
     /// Whether the stream may still hold bytes that were written to it, as TLS does.
@@ -116,6 +118,16 @@ impl Outbox {
     /// Memory held by unsent responses in bytes, including per-item overhead.
     pub(super) fn memory(&self) -> usize {
         self.memory + self.items.len() * ITEM_OVERHEAD
+    }
+
+    /// [`Self::memory`], and the sent bytes that cannot be freed yet.
+    pub(super) fn allocated(&self) -> usize {
+        self.memory() + self.spent
+    }
+
+    /// Whether the next bytes are being read from the disk.
+    pub(super) fn waits_for_disk(&self) -> bool {
+        matches!(self.items.front(), Some(Item::File(file)) if file.is_loading())
     }
 
     /// Total bytes sent on the connection.
@@ -185,7 +197,9 @@ impl Outbox {
             let here = written.min(bytes.len());
             bytes.advance(here);
             written -= here;
+            self.spent += here;
             if bytes.is_empty() {
+                self.spent = 0;
                 self.items.pop_front();
             }
         }

@@ -59,6 +59,10 @@ impl PagedFile {
         Poll::Ready(Ok((&self.slice, self.sent)))
     }
 
+    pub(super) fn is_loading(&self) -> bool {
+        self.loading.is_some()
+    }
+
     fn has_window(&self) -> bool {
         self.sent < self.slice.len
             && self.cached_at.is_some_and(|at| at.elapsed() < WINDOW_LIFETIME)

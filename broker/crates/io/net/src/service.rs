@@ -10,7 +10,7 @@ use std::time::Duration;
 use barnabas_security::Principal;
 use bytes::Bytes;
 
-use crate::{ConnectionContext, Outgoing};
+use crate::{ConnectionContext, External, Outgoing};
 
 /// Creates a [`Session`] for each connection.
 pub trait Service: Debug + Send + Sync {
@@ -58,7 +58,14 @@ pub trait Session: Debug + Send + Sync {
     /// Reports bytes that were written to the connection.
     fn record_sent(&self, _bytes: u64) {}
 
-    /// Whether the peer's requests use the memory of nodes, even on a listener that tenants share.
+    /// Whether a request only reads, and its response may be large. Such a query waits while
+    /// clients have not read the responses of others. Its order must not be `Concurrent`.
+    fn has_large_response(&self, _frame: &Bytes) -> bool {
+        false
+    }
+
+    /// Whether the peer is known to be a node. Nodes have their own request memory, and are neither
+    /// held back nor closed for unread responses.
     fn is_node(&self) -> bool {
         false
     }
@@ -130,5 +137,10 @@ impl CompletedRequest {
     /// Memory held by the response, in bytes.
     pub(super) fn memory(&self) -> usize {
         self.outgoing.as_ref().map_or(0, Outgoing::memory)
+    }
+
+    /// Whether the response includes file ranges.
+    pub(super) fn has_files(&self) -> bool {
+        self.outgoing.iter().flat_map(|it| &it.files).any(|it| matches!(it, External::File(_)))
     }
 }

@@ -70,6 +70,14 @@ impl Socket {
         self.state.lock().unpoisoned().as_mut().map_or(0, |(stream, _)| stream.readable_bytes())
     }
 
+    /// See [`SendBuffer::discard_on_close`](barnabas_runtime::network::SendBuffer).
+    pub(super) fn discard_on_close(&self) {
+        let state = self.state.lock().unpoisoned();
+        if let Some(buffer) = state.as_ref().and_then(|(stream, _)| stream.send_buffer()) {
+            buffer.discard_on_close();
+        }
+    }
+
     /// Ends the output, and discards the input until the peer closes. Closing with unread input
     /// would reset the connection, and the peer could lose responses.
     pub(super) async fn linger(&self) -> io::Result<()> {

@@ -17,11 +17,6 @@ impl<T: Deref<Target = AtomicUsize>> Counted<T> {
         total.fetch_add(amount, Ordering::Relaxed);
         Self { total, amount }
     }
-
-    /// This guard's part of the total.
-    pub fn amount(&self) -> usize {
-        self.amount
-    }
 }
 
 impl<T: Deref<Target = AtomicUsize>> Drop for Counted<T> {

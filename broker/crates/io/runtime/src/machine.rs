@@ -153,6 +153,12 @@ pub fn memory_bytes() -> Option<usize> {
     current().is_none().then(memory::limit).flatten()
 }
 
+/// The memory of the process that the kernel cannot reclaim, in bytes; `None` if unknown.
+#[must_use]
+pub fn resident_bytes() -> Option<usize> {
+    current().is_none().then(memory::resident).flatten()
+}
+
 /// Simulated latency of a blocking disk operation; `None` on a real machine.
 pub fn disk_latency() -> Option<Duration> {
     current().map(|sandbox| (sandbox.inner.latency)())

@@ -5,7 +5,7 @@ use std::io::{self, IoSlice, Write};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
 
-use barnabas_runtime::network::{FileSlice, Stream};
+use barnabas_runtime::network::{FileSlice, SendBuffer, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server;
 
@@ -77,6 +77,14 @@ impl Stream for TlsStream {
         let (ahead, session) = self.inner.get_mut();
         let decrypted = session.process_new_packets().map_or(0, |it| it.plaintext_bytes_to_read());
         ahead.stream.stream.readable_bytes() + ahead.buffered() + decrypted + RECORD_BYTES
+    }
+
+    fn buffered_bytes(&mut self) -> usize {
+        self.inner.get_mut().1.process_new_packets().map_or(0, |it| it.tls_bytes_to_write())
+    }
+
+    fn send_buffer(&self) -> Option<SendBuffer<'_>> {
+        self.inner.get_ref().0.stream.stream.send_buffer()
     }
 }
 

@@ -38,6 +38,10 @@ pub struct Gauges {
     pub cold_reads: IntGauge,
     /// `MemoryPoolUsed`: bytes held by unfinished client requests.
     pub request_memory: IntGauge,
+    /// Bytes of responses that clients have not read, with their socket buffers.
+    pub response_memory: IntGauge,
+    /// Responses that wait until clients have read others.
+    pub waiting_responses: IntGauge,
     connections: IntGaugeVec,
     partitions: IntGauge,
     leaders: IntGauge,
@@ -61,7 +65,7 @@ impl Gauges {
         let connections = "kafka_server_socket_server_metrics_connection_count";
         let connections = Opts::new(connections, "Open connections.");
         let under_min_isr = "server_replicamanager_underminisrpartitioncount";
-        let cold_reads = IntGauge::new("barnabas_cold_reads_pending", "Reads waiting for a disk.");
+        let own = |name, help| register(registry, IntGauge::new(format!("barnabas_{name}"), help));
         Self {
             broker_state: gauge(
                 "server_kafkaserver_brokerstate",
@@ -80,7 +84,9 @@ impl Gauges {
                 "log_logmanager_fulllogdirectorycount",
                 "Log directories that reject writes because their volume is full.",
             ),
-            cold_reads: register(registry, cold_reads),
+            cold_reads: own("cold_reads_pending", "Reads waiting for a disk."),
+            response_memory: own("unread_response_bytes", "Memory of unread responses."),
+            waiting_responses: own("responses_waiting", "Responses waiting for memory."),
             request_memory: gauge(
                 "network_socketserver_memorypoolused",
                 "Memory of unfinished requests, bytes.",

@@ -1,5 +1,7 @@
 //! Tests for accounting, throttling and the end of a connection.
 
+mod unread;
+
 use std::fmt::Display;
 use std::io::IoSlice;
 use std::net::SocketAddr;
@@ -15,7 +17,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use super::*;
 use crate::{
-    AddressLimits, BusyTime, Closer, ConnectionLimits, ListenerRole, Outgoing, ResponseMemory,
+    AddressLimits, BadRequest, BusyTime, Closer, ConnectionLimits, ListenerRole, Outgoing,
 };
 
 /// Minimum duration of each read and write on a [`SlowStream`].
@@ -216,17 +218,8 @@ impl Session for DelayedService {
     }
 }
 
-fn connect(service: impl Service + 'static) -> DuplexStream {
-    connect_to(Connections::new(Limits::default(), ConnectionLimits::default()), 1024, service)
-}
-
-fn connect_to(
-    connections: Connections,
-    buffer_bytes: usize,
-    service: impl Service + 'static,
-) -> DuplexStream {
-    let (client, server) = tokio::io::duplex(buffer_bytes);
-    let context = ConnectionContext {
+fn context() -> ConnectionContext {
+    ConnectionContext {
         listener: "PLAINTEXT".into(),
         role: ListenerRole::Broker,
         is_internal: false,
@@ -238,10 +231,15 @@ fn connect_to(
         closer: Closer::default(),
         software: OnceLock::new(),
         busy: BusyTime::default(),
-    };
+    }
+}
+
+fn connect(service: impl Service + 'static) -> DuplexStream {
+    let connections = Connections::new(Limits::default(), ConnectionLimits::default());
+    let (client, server) = tokio::io::duplex(1024);
     tokio::spawn(async move {
         let (_running, stop) = watch::channel(false);
-        serve(Box::new(SlowStream(server)), context, &connections, &service, stop).await;
+        serve(Box::new(SlowStream(server)), context(), &connections, &service, stop).await;
     });
     client
 }
@@ -409,24 +407,4 @@ async fn recall_completes_earlier_requests_and_runs_no_later_one() {
     let started = Instant::now();
     assert!(client.read_u8().await.is_err());
     assert_eq!((service.0.load(Ordering::Relaxed), started.elapsed().as_secs()), (1, 5));
-}
-
-#[tokio::test(start_paused = true)]
-async fn unread_responses_shrink_fetches_until_they_are_read_or_dropped() {
-    for is_read in [true, false] {
-        let memory = ResponseMemory::new(Some(1_024));
-        let mut connections = Connections::new(Limits::default(), ConnectionLimits::default());
-        connections.response_memory = Arc::clone(&memory);
-        let mut client = connect_to(connections, 4, ChargingService::default());
-        client.write_all(&request()).await.unwrap();
-        sleep(Duration::from_secs(1)).await;
-        assert_eq!(memory.fetch_bytes_max(), 128 << 10);
-        if is_read {
-            client.read_u64().await.unwrap();
-        } else {
-            drop(client);
-        }
-        sleep(Duration::from_secs(1)).await;
-        assert_eq!(memory.fetch_bytes_max(), usize::MAX);
-    }
 }

@@ -8,6 +8,18 @@ pub(super) fn limit() -> Option<usize> {
     from_files(|path| fs::read_to_string(path).ok())
 }
 
+/// The resident memory that no file backs.
+pub(super) fn resident() -> Option<usize> {
+    anonymous_pages(&fs::read_to_string("/proc/self/statm").ok()?)?
+        .checked_mul(rustix::param::page_size())
+}
+
+fn anonymous_pages(statm: &str) -> Option<usize> {
+    let mut pages = statm.split_whitespace().skip(1).map(|it| it.parse::<usize>().ok());
+    let (resident, shared) = (pages.next()??, pages.next()??);
+    resident.checked_sub(shared)
+}
+
 fn from_files(read: impl Fn(&Path) -> Option<String>) -> Option<usize> {
     let meminfo = read(Path::new("/proc/meminfo"))?;
     let total = meminfo.strip_prefix("MemTotal:")?.split_whitespace().next()?;
@@ -40,6 +52,12 @@ mod tests {
             let found = known.iter().chain(files).find(|(name, _)| Path::new(name) == path);
             found.map(|(_, text)| (*text).to_owned())
         })
+    }
+
+    #[test]
+    fn resident_memory_excludes_mapped_files() {
+        assert_eq!(anonymous_pages("9000 700 200 50 0 800 0\n"), Some(500));
+        assert_eq!(anonymous_pages("9000 700"), None);
     }
 
     #[test]

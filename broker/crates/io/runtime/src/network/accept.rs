@@ -17,7 +17,10 @@ const BACKLOG: i32 = 1024;
 /// peer that stops reading, but not the bytes in flight. Higher values save wake-ups, but socket
 /// buffers count towards the memory limit of a container.
 #[cfg(target_os = "linux")]
-const UNSENT_MAX: u32 = 256 << 10;
+fn unsent_max() -> u32 {
+    let scaled = crate::machine::memory_bytes().unwrap_or(usize::MAX) / 4096;
+    scaled.clamp(64 << 10, 256 << 10) as u32
+}
 
 /// Binds a node's listeners.
 pub trait Network: Debug + Send + Sync {
@@ -84,7 +87,7 @@ fn bind_tcp(address: SocketAddr, buffers: SocketBuffers) -> io::Result<BoundTcpS
     #[cfg(target_os = "linux")]
     if buffers.send.is_none() {
         // Sandboxed kernels may lack the option. `net.ipv4.tcp_wmem` still limits the buffer.
-        let _ = socket.set_tcp_notsent_lowat(UNSENT_MAX);
+        let _ = socket.set_tcp_notsent_lowat(unsent_max());
     }
     if let Some(bytes) = buffers.send {
         socket.set_send_buffer_size(bytes)?;
@@ -167,6 +170,6 @@ mod tests {
         let listener = bound.into_listener().unwrap();
         let (accepted, _client) = tokio::join!(listener.accept(), TcpStream::connect(address));
         let (stream, _) = accepted.unwrap();
-        assert_eq!(SockRef::from(&stream).tcp_notsent_lowat().unwrap(), UNSENT_MAX);
+        assert_eq!(SockRef::from(&stream).tcp_notsent_lowat().unwrap(), unsent_max());
     }
 }

@@ -13,7 +13,7 @@ use {
     tokio::io::Interest,
 };
 
-use super::FileSlice;
+use super::{FileSlice, SendBuffer};
 
 /// A byte stream in both directions: TCP, TLS over it, or a connection of the simulator.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
@@ -45,6 +45,16 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {
     fn readable_bytes(&mut self) -> usize {
         0
     }
+
+    /// Bytes that were written, but have not reached the socket yet.
+    fn buffered_bytes(&mut self) -> usize {
+        0
+    }
+
+    /// The send buffer of the socket, if there is one.
+    fn send_buffer(&self) -> Option<SendBuffer<'_>> {
+        None
+    }
 }
 
 impl Stream for Box<dyn Stream> {
@@ -67,6 +77,14 @@ impl Stream for Box<dyn Stream> {
 
     fn readable_bytes(&mut self) -> usize {
         (**self).readable_bytes()
+    }
+
+    fn buffered_bytes(&mut self) -> usize {
+        (**self).buffered_bytes()
+    }
+
+    fn send_buffer(&self) -> Option<SendBuffer<'_>> {
+        (**self).send_buffer()
     }
 }
 
@@ -117,6 +135,10 @@ impl Stream for TcpStream {
 
     fn readable_bytes(&mut self) -> usize {
         rustix::io::ioctl_fionread(&*self).map_or(0, |bytes| bytes as usize)
+    }
+
+    fn send_buffer(&self) -> Option<SendBuffer<'_>> {
+        Some(SendBuffer(self))
     }
 }
 

@@ -41,6 +41,7 @@ pub(super) struct ConnectionState {
     fetches: ConnectionFetches,
     early_batches: EarlyBatches,
     has_unacknowledged_records: AtomicBool,
+    is_client: AtomicBool,
     rejects_produce: AtomicBool,
     rejected_bytes: AtomicUsize,
     /// Set by the first request after the client has named its software.
@@ -51,6 +52,16 @@ impl ConnectionState {
     /// The connection's recall state, if the client is librdkafka.
     pub(super) fn recallable_client(&self) -> Option<&Arc<Client>> {
         self.client.get()?.as_ref()
+    }
+
+    /// Records a request that no broker sends. Clients can have the listener and the permissions of
+    /// brokers, but must not be exempt from the limits on memory.
+    pub(super) fn mark_as_client(&self) {
+        self.is_client.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_client(&self) -> bool {
+        self.is_client.load(Ordering::Relaxed)
     }
 
     /// See [`RequestContext::reject_successors`].
@@ -215,7 +226,12 @@ impl RequestContext {
     /// The fetch size above which the client would always be throttled, or memory is short.
     pub(super) fn fetch_bytes_max(&self) -> usize {
         let quota = self.node.security.quotas.fetch_bytes_max(self.requester(), &self.state.quotas);
-        quota.min(self.node.connections.response_memory.fetch_bytes_max())
+        quota.min(self.node.connections.response_memory.fetch_bytes_max_of(self.principal.tenant()))
+    }
+
+    /// See [`ConnectionState::mark_as_client`].
+    pub(super) fn mark_as_client(&self) {
+        self.state.mark_as_client();
     }
 
     /// A limit of the client's tenant.

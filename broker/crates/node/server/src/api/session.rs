@@ -1,5 +1,7 @@
 //! Connects the network layer to the request handlers.
 
+mod response_size;
+
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -95,6 +97,9 @@ struct ClientSession {
 impl ClientSession {
     fn serve(&self, principal: &Principal, frame: Bytes) -> Result<Pending, BadRequest> {
         self.record_request(principal, &frame);
+        if queries::key_of(&frame).is_some_and(is_only_for_clients) {
+            self.state.mark_as_client();
+        }
         if let Some(Delegation { connection, .. }) = self.delegation.get() {
             let principal = self.node.security.tenants.identify(connection.principal.clone());
             return Ok(start(&self.node, connection, &principal, &self.state, frame)?);
@@ -233,11 +238,21 @@ impl Session for ClientSession {
     }
 
     fn is_node(&self) -> bool {
-        self.meter.is_some()
+        let connection = &self.connection;
+        let is_for_nodes = connection.is_internal
+            || (connection.listener == self.node.http_apis.inter_broker_listener
+                // On a shared listener, the permission identifies nobody if everybody has it.
+                && !self.has_cluster_action(&Principal::user("")));
+        is_for_nodes
+            && (connection.role == ListenerRole::Controller || !self.state.is_client())
+            && self.meter.is_some()
             && !self.is_delegated()
-            && self
-                .principal()
-                .is_some_and(|it| self.tenant().is_none() && self.has_cluster_action(&it))
+            && self.tenant().is_none()
+            && self.authenticated().is_some_and(|it| self.has_cluster_action(&it))
+    }
+
+    fn has_large_response(&self, frame: &Bytes) -> bool {
+        response_size::is_large(&self.node.cluster, frame)
     }
 
     fn principal(&self) -> Option<Principal> {
@@ -370,6 +385,11 @@ fn is_inter_broker(frame: &Bytes) -> bool {
             .is_ok_and(|fetch| fetch.replica_id >= 0 || fetch.replica_state.replica_id >= 0),
         key => is_sent_by_brokers(key, header.api_version),
     }
+}
+
+/// Whether the API can have a large response, and brokers do not call it on each other.
+fn is_only_for_clients(key: ApiKey) -> bool {
+    key == ApiKey::ShareFetch || (queries::is_read_only(key) && !is_sent_by_brokers(key, 0))
 }
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch

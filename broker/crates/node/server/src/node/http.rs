@@ -56,6 +56,8 @@ impl HttpServer for Node {
         self.monitoring.metrics.cleaner.since_last_run_ms.set(idle_ms);
         gauges.set_connections(&self.connections.gate.by_listener());
         gauges.request_memory.set(count(self.connections.client_memory.used()));
+        gauges.response_memory.set(count(self.connections.response_memory.used()));
+        gauges.waiting_responses.set(count(self.connections.response_memory.waiting()));
         gauges.broker_state.set(self.monitoring.health.state().value().into());
         // A stalled append may hold a coordinator's lock. Its gauges then keep their last values.
         if self.replicas.partitions.write_stall().is_none() {

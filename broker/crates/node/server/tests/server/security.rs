@@ -11,6 +11,7 @@ mod extreme_requests;
 mod http_api;
 mod kafka_cves;
 mod large_requests;
+mod memory;
 mod quotas;
 mod revocation;
 mod samples;

@@ -123,9 +123,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         ConfigType::Long,
         "104857600",
         "Total memory for incoming client requests, in bytes; requests up to 64 KiB are exempt. \
-         Larger requests wait while it is exhausted. One request of `socket.request.max.bytes` \
-         always fits. If not set, an eighth of the memory limit applies where that is more. -1 = \
-         no limit (the default of Apache Kafka).",
+         Larger requests wait while it is exhausted. If not set, it is at most an eighth of the \
+         memory limit, and a request above that is rejected. If set, one request of \
+         `socket.request.max.bytes` always fits. -1 = no limit (the default of Apache Kafka).",
     ),
     def("queued.max.requests", ConfigType::Int, "500", "Requests that may wait for a thread.")
         .at_least(1)

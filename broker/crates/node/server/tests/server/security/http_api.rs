@@ -87,7 +87,7 @@ impl Quotas for Policy {
     }
 }
 
-fn cluster_action(principal: &str) -> MetadataRecord {
+pub(super) fn cluster_action(principal: &str) -> MetadataRecord {
     let acl = records::grant(2, Operation::ClusterAction, ResourceType::Cluster, "*");
     records::only_for(principal, "*", acl)
 }

@@ -1,0 +1,65 @@
+//! The memory that a node's state leaves free for requests and responses.
+
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use tokio::time::Instant;
+
+/// How long a measurement is used.
+const SAMPLE_MS: u64 = 100;
+/// The part of the free memory that each pool gets: requests, query responses and other responses.
+const SHARE_DIVISOR: usize = 4;
+/// The part of the limit that always counts as free, so that a full node still serves clients.
+const FLOOR_DIVISOR: usize = 16;
+
+/// Measures the free memory on demand. What the pools hold on the heap is not free either, so
+/// their shares shrink as they fill, which leaves room to build responses and for the page cache.
+#[derive(Debug)]
+pub(super) struct Headroom {
+    pub(super) limit: usize,
+    resident: fn() -> Option<usize>,
+    created: Instant,
+    next_sample_ms: AtomicU64,
+    free: AtomicUsize,
+}
+
+impl Headroom {
+    /// `resident` returns the bytes of the process that the kernel cannot reclaim.
+    pub(super) fn new(limit: usize, resident: fn() -> Option<usize>) -> Self {
+        let (next_sample_ms, free) = (0.into(), limit.into());
+        Self { limit, resident, created: Instant::now(), next_sample_ms, free }
+    }
+
+    pub(super) fn free(&self) -> usize {
+        let now_ms = u64::try_from(self.created.elapsed().as_millis()).unwrap_or_default();
+        if now_ms >= self.next_sample_ms.load(Ordering::Relaxed) {
+            self.next_sample_ms.store(now_ms + SAMPLE_MS, Ordering::Relaxed);
+            if let Some(resident) = (self.resident)() {
+                self.free.store(self.limit.saturating_sub(resident), Ordering::Relaxed);
+            }
+        }
+        self.free.load(Ordering::Relaxed).max(self.limit / FLOOR_DIVISOR)
+    }
+
+    /// The bytes that one pool may hold; never 0.
+    pub(super) fn share(&self) -> usize {
+        (self.free() / SHARE_DIVISOR).max(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn share_follows_the_resident_memory() {
+        static RESIDENT: AtomicUsize = AtomicUsize::new(0);
+        let headroom = Headroom::new(256, || Some(RESIDENT.load(Ordering::Relaxed)));
+        for (resident, share) in [(16, 60), (156, 25), (300, 4), (56, 50)] {
+            RESIDENT.store(resident, Ordering::Relaxed);
+            tokio::time::advance(Duration::from_millis(SAMPLE_MS)).await;
+            assert_eq!(headroom.share(), share);
+        }
+    }
+}
