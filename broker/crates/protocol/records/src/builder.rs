@@ -3,10 +3,9 @@
 use bytes::Bytes;
 
 use crate::batch::EncodedBatch;
-use crate::compression::{Codec, Levels, compress_into};
+use crate::compression::{Codec, Levels, compress};
 use crate::header::{
-    BatchError, BatchHeader, CONTROL_BIT, HEADER_LEN, TIMESTAMP_TYPE_BIT, TRANSACTIONAL_BIT,
-    TimestampType,
+    BatchHeader, CONTROL_BIT, HEADER_LEN, TIMESTAMP_TYPE_BIT, TRANSACTIONAL_BIT, TimestampType,
 };
 use crate::varint::{put_varint, put_varlong, varint_len, varlong_len};
 
@@ -198,14 +197,6 @@ impl BatchBuilder {
         };
         EncodedBatch::seal(header, Bytes::from(records))
     }
-}
-
-fn compress(codec: Codec, levels: Levels, records: &[u8]) -> Result<Vec<u8>, BatchError> {
-    let mut out = Vec::with_capacity(records.len() / 2);
-    compress_into(codec, levels, &mut out, |writer| {
-        writer.write_all(records).map_err(|_| BatchError::Decompression)
-    })?;
-    Ok(out)
 }
 
 fn nullable_len(value: Option<&[u8]>) -> usize {

@@ -1,19 +1,33 @@
 //! Record batch codecs (`CompressionType`), with bounded decompression.
 
+mod lz4_frame;
+mod pool;
 mod xerial;
+pub(crate) mod zstandard;
 
-use std::io::{Read, Write};
+use std::io::{self, Read};
 
 use bytes::Bytes;
 use flate2::Compression as GzipLevel;
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use lz4_flex::frame::FrameDecoder;
+use lz4::block::CompressionMode;
+use zstd::zstd_safe::CCtx;
 
+pub(crate) use self::lz4_frame::header_checksum as lz4_header_checksum;
+use self::pool::Pool;
+pub use self::zstandard::ORDINARY_WINDOW_BYTES;
 use crate::error::BatchError;
 
 const CODEC_MASK: i16 = 0b111;
 const LZ4_FAST: i32 = 9;
+/// Decompressed bytes that are read at a time.
+pub(crate) const READ_BYTES: usize = 16 << 10;
+
+/// Fits four contexts for the Java producer's default level, whose window is 2 MiB.
+static ZSTD_DECODERS: Pool<zstandard::Context> = Pool::new(10 << 20);
+static ZSTD_ENCODERS: Pool<CCtx<'static>> = Pool::new(3 << 20);
+static LZ4_BUFFERS: Pool<Vec<u8>> = Pool::new(3 << 20);
 
 /// How the records of a batch are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
@@ -101,77 +115,86 @@ pub fn decompress(codec: Codec, payload: &Bytes, limit: usize) -> Result<Bytes, 
     if codec == Codec::None {
         return Ok(payload.clone());
     }
-    let mut out = Vec::new();
-    decompressor(codec, payload)?
-        .take(limit as u64 + 1)
-        .read_to_end(&mut out)
-        .map_err(|_| BatchError::Decompression)?;
-    if out.len() > limit { Err(BatchError::TooLarge) } else { Ok(Bytes::from(out)) }
+    let mut reader = decompressor(codec, payload)?;
+    let (mut out, mut chunk) = (Vec::new(), [0; READ_BYTES]);
+    loop {
+        match reader.read(&mut chunk).map_err(|_| BatchError::Decompression)? {
+            0 => return Ok(Bytes::from(out)),
+            count if count > limit - out.len() => return Err(BatchError::TooLarge),
+            count => out.extend_from_slice(&chunk[..count]),
+        }
+    }
 }
 
-/// A reader of the decompressed bytes.
-///
-/// # Errors
-///
-/// Fails with `Decompression` if the decoder cannot be initialized.
-pub fn decompressor(codec: Codec, payload: &[u8]) -> Result<Box<dyn Read + '_>, BatchError> {
+/// A reader of the decompressed bytes. It may wait for the readers of other threads (see
+/// [`ORDINARY_WINDOW_BYTES`]), so a thread must use only one at a time.
+pub(crate) fn decompressor(codec: Codec, payload: &[u8]) -> Result<Box<dyn Read + '_>, BatchError> {
+    let failed = |_| BatchError::Decompression;
     Ok(match codec {
         Codec::None => Box::new(payload),
         Codec::Gzip => Box::new(MultiGzDecoder::new(payload)),
         Codec::Snappy => Box::new(xerial::Decoder::new(payload)),
-        Codec::Lz4 => Box::new(FrameDecoder::new(payload)),
-        Codec::Zstd => Box::new(
-            zstd::stream::read::Decoder::with_buffer(payload)
-                .map_err(|_| BatchError::Decompression)?,
-        ),
+        Codec::Lz4 => Box::new(lz4_frame::Decoder::new(payload, &LZ4_BUFFERS).map_err(failed)?),
+        Codec::Zstd => Box::new(zstandard::Decoder::new(payload, &ZSTD_DECODERS).map_err(failed)?),
     })
 }
 
-/// Compresses the output of `fill` and appends it to `out`.
+/// Compresses `plain`.
 ///
 /// # Errors
 ///
-/// Returns the error of `fill`, or `Decompression` if the encoder fails.
-pub fn compress_into<F>(
+/// Fails with `Decompression` if the encoder fails.
+pub fn compress(codec: Codec, levels: Levels, plain: &[u8]) -> Result<Vec<u8>, BatchError> {
+    compress_from(codec, levels, plain, plain.len() as u64).map_err(|_| BatchError::Decompression)
+}
+
+/// Compresses `source`, which has exactly `size` bytes.
+pub(crate) fn compress_from(
     codec: Codec,
     levels: Levels,
-    out: &mut Vec<u8>,
-    fill: F,
-) -> Result<(), BatchError>
-where
-    F: FnOnce(&mut dyn Write) -> Result<(), BatchError>,
-{
-    let failed = |_| BatchError::Decompression;
+    mut source: impl Read,
+    size: u64,
+) -> io::Result<Vec<u8>> {
+    let mut out = Vec::new();
     match codec {
-        Codec::None => fill(out),
+        Codec::None => {
+            out.reserve_exact(size as usize);
+            source.read_to_end(&mut out)?;
+        }
         Codec::Gzip => {
-            let mut encoder = GzEncoder::new(out, gzip_level(levels.gzip));
-            fill(&mut encoder)?;
-            encoder.finish().map(drop).map_err(failed)
+            let mut encoder = GzEncoder::new(&mut out, gzip_level(levels.gzip));
+            io::copy(&mut source, &mut encoder)?;
+            encoder.finish()?;
         }
         Codec::Snappy => {
-            let mut encoder = xerial::Encoder::new(out);
-            fill(&mut encoder)?;
-            encoder.finish().map_err(failed)
+            out.extend_from_slice(&xerial::HEADER);
+            for_each_block(source, size, xerial::BLOCK, |it| xerial::put_block(it, &mut out))?;
         }
         Codec::Lz4 => {
-            let mut encoder = lz4::EncoderBuilder::new()
-                .block_size(lz4::BlockSize::Max64KB)
-                .block_mode(lz4::BlockMode::Independent)
-                .checksum(lz4::ContentChecksum::NoChecksum)
-                .level(lz4_level(levels.lz4))
-                .build(out)
-                .map_err(failed)?;
-            fill(&mut encoder)?;
-            encoder.finish().1.map_err(failed)
+            out.extend_from_slice(&lz4_frame::HEADER);
+            let put = |block: &[u8]| lz4_frame::put_block(block, lz4_mode(levels.lz4), &mut out);
+            for_each_block(source, size, lz4_frame::BLOCK, put)?;
+            out.extend_from_slice(&lz4_frame::END_MARK);
         }
-        Codec::Zstd => {
-            let mut encoder =
-                zstd::stream::write::Encoder::new(out, levels.zstd).map_err(failed)?;
-            fill(&mut encoder)?;
-            encoder.finish().map(drop).map_err(failed)
-        }
+        Codec::Zstd => zstandard::compress(source, size, levels.zstd, &mut out, &ZSTD_ENCODERS)?,
     }
+    Ok(out)
+}
+
+/// Visits the `size` bytes of `source` in blocks of at most `block_max`.
+fn for_each_block(
+    mut source: impl Read,
+    size: u64,
+    block_max: usize,
+    mut visit: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut block = Vec::new();
+    for start in (0..size).step_by(block_max) {
+        block.resize((size - start).min(block_max as u64) as usize, 0);
+        source.read_exact(&mut block)?;
+        visit(&block)?;
+    }
+    Ok(())
 }
 
 fn gzip_level(level: i32) -> GzipLevel {
@@ -179,8 +202,11 @@ fn gzip_level(level: i32) -> GzipLevel {
 }
 
 /// The library's high compression levels start at 3.
-fn lz4_level(level: i32) -> u32 {
-    if level == LZ4_FAST { 0 } else { level.unsigned_abs().max(3) }
+fn lz4_mode(level: i32) -> CompressionMode {
+    match level {
+        LZ4_FAST => CompressionMode::DEFAULT,
+        level => CompressionMode::HIGHCOMPRESSION(level.max(3)),
+    }
 }
 
 #[cfg(test)]

@@ -36,4 +36,10 @@ pub enum BatchError {
     /// The codec id is unknown.
     #[error("compression codec {0} is unknown")]
     UnknownCodec(i16),
+    /// Decoding fills more of a zstd window than the caller allows, which is this many bytes.
+    #[error(
+        "the batch needs over {0} bytes of memory for its zstd window; lower the producer's \
+         compression level or batch size, or raise the broker's memory limit"
+    )]
+    WindowTooLarge(u64),
 }

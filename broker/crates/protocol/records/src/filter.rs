@@ -4,7 +4,7 @@
 use bytes::Bytes;
 
 use crate::batch::EncodedBatch;
-use crate::compression::{Levels, compress_into};
+use crate::compression::{Levels, compress};
 use crate::header::{
     BatchError, BatchHeader, CONTROL_BIT, DELETE_HORIZON_BIT, TIMESTAMP_TYPE_BIT, TRANSACTIONAL_BIT,
 };
@@ -78,10 +78,7 @@ where
         let offset_delta = record.offset.wrapping_sub(header.base_offset) as i32;
         record.put(&mut rest, record.timestamp_delta.wrapping_add(moved), offset_delta);
     }
-    let mut out = Vec::new();
-    compress_into(header.codec()?, Levels::default(), &mut out, |writer| {
-        writer.write_all(&rest).map_err(|_| BatchError::Decompression)
-    })?;
+    let out = compress(header.codec()?, Levels::default(), &rest)?;
     Ok(Filtered::Rewritten(EncodedBatch::seal(stored, Bytes::from(out))))
 }
 

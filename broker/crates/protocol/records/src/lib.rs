@@ -2,7 +2,8 @@
 //!
 //! Everything works on magic 2, the only format that Apache Kafka 4 writes or accepts; [`message`]
 //! turns older records into it. Layouts: `DefaultRecordBatch` and `DefaultRecord` of Apache Kafka.
-//! Nothing here keeps state, reads a clock or does I/O, and no input makes it panic.
+//! Nothing here reads a clock or does I/O, and no input makes it panic. The only state is the
+//! memory of the codecs, which all threads share.
 
 pub mod batch;
 pub mod builder;

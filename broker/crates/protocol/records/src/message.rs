@@ -12,7 +12,7 @@ mod tests;
 use bytes::{Buf, Bytes};
 
 pub use self::convert::MessageConverter;
-use crate::compression::{Codec, decompress};
+use crate::compression::{Codec, decompress, lz4_header_checksum};
 use crate::header::{
     AT_LEADER_EPOCH, AT_LENGTH, AT_MAGIC, BatchError, LOG_OVERHEAD, TimestampType,
 };
@@ -207,8 +207,7 @@ fn repaired(frame: &Bytes) -> Bytes {
     let at = AT_FLAGS + 2 + if flags & HAS_CONTENT_SIZE == 0 { 0 } else { 8 };
     let mut frame = frame.to_vec();
     if at < frame.len() {
-        let hash = twox_hash::XxHash32::oneshot(0, &frame[AT_FLAGS..at]);
-        frame[at] = (hash >> 8) as u8;
+        frame[at] = lz4_header_checksum(&frame[AT_FLAGS..at]);
     }
     frame.into()
 }

@@ -1,24 +1,22 @@
 //! Walks over records without keeping any of them: offsets, timestamps and shape only.
 //!
-//! Compressed records are decompressed through a fixed window, so that memory does not depend on
-//! what the records expand to.
+//! Compressed records are decompressed through a fixed buffer, so that memory is bounded by the
+//! codec's window or block, whatever the records expand to.
 
 use std::io::Read;
 use std::ops::ControlFlow;
 
-use crate::compression::{Codec, decompressor};
+use crate::compression::{Codec, READ_BYTES, decompressor};
 use crate::header::{BatchError, BatchHeader};
 use crate::inspect::{Inspector, RecordPart};
 use crate::varint::{read_varint, read_varlong};
 
-/// Maximum decompressed size of a scanned batch, which bounds CPU time. [`WINDOW`] bounds memory.
+/// Maximum decompressed size of a scanned batch, which bounds CPU time.
 pub const MAX_SCANNED_BYTES: u64 = 512 << 20;
 
 /// Maximum decompressed size of a batch in a compacted topic. The cleaner holds it in memory.
 pub const MAX_COMPACTED_BYTES: usize = 100 << 20;
 
-/// Bytes of decompressed records held at a time.
-const WINDOW: usize = 16 << 10;
 const NULL_HEADER_KEY: BatchError = BatchError::MalformedRecord("null header key");
 
 /// The metadata of a scanned record.
@@ -260,7 +258,7 @@ struct StreamSource<R> {
 
 impl<R: Read> StreamSource<R> {
     fn new(reader: R, max_bytes: u64) -> Self {
-        let window = vec![0; WINDOW].into_boxed_slice();
+        let window = vec![0; READ_BYTES].into_boxed_slice();
         Self { reader, window, position: 0, filled: 0, passed: 0, max_bytes, joined: Vec::new() }
     }
 

@@ -10,6 +10,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 
 use crate::batch::EncodedBatch;
+use crate::compression::zstandard::largest_window;
 use crate::compression::{Codec, Levels};
 use crate::crc::crc32c;
 use crate::header::{
@@ -60,21 +61,22 @@ impl Default for ValidationRules {
     }
 }
 
-/// Bounds the work of one validation, in decoded bytes. A batch beyond a limit fails with
-/// [`DecodeLimits::EXCEEDED`], and may pass with higher limits.
+/// Bounds the work of one validation, in decoded bytes. A batch beyond a limit may pass with
+/// higher limits: see [`ValidationError::exceeds_limits`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DecodeLimits {
     /// For a compressed batch.
     pub decompressed: u64,
     /// For a batch that has to be re-encoded.
     pub rewritten: u64,
+    /// For a zstd batch whose window is larger than this, because decoding fills the window.
+    pub window: u64,
 }
 
 impl DecodeLimits {
-    /// The limits whose verdict is final.
-    pub const MAX: Self = Self { decompressed: MAX_SCANNED_BYTES, rewritten: u64::MAX };
-    /// The error of a batch beyond the limits.
-    pub const EXCEEDED: ValidationError = ValidationError::InvalidRecords(BatchError::TooLarge);
+    /// The highest limits.
+    pub const MAX: Self =
+        Self { decompressed: MAX_SCANNED_BYTES, rewritten: u64::MAX, window: u64::MAX };
 }
 
 /// A batch that may be appended once base offset and leader epoch are set.
@@ -155,6 +157,14 @@ pub enum ValidationError {
     Records(Vec<(i32, RecordFault)>),
 }
 
+impl ValidationError {
+    /// Whether higher [`DecodeLimits`] may give another verdict.
+    #[must_use]
+    pub fn exceeds_limits(&self) -> bool {
+        matches!(self, Self::InvalidRecords(BatchError::TooLarge | BatchError::WindowTooLarge(_)))
+    }
+}
+
 /// Validates one partition's records in a Produce request.
 ///
 /// `now_ms` becomes the timestamp with `LogAppendTime`.
@@ -214,10 +224,10 @@ pub fn validate_with(
     let target = rules.codec.unwrap_or(codec);
     let rewritten = target != codec || !checked.deltas_in_order;
     if rewritten && checked.bytes > limits.rewritten {
-        return Err(DecodeLimits::EXCEEDED);
+        return Err(ValidationError::InvalidRecords(BatchError::TooLarge));
     }
     let batch = if rewritten {
-        rewrite::rewrite(&header, stored, &records, target, rules, checked.deltas_in_order)?
+        rewrite::rewrite(&header, stored, &records, target, rules, &checked)?
     } else if stored == header {
         EncodedBatch::verbatim(&stored, records)
     } else {
@@ -316,7 +326,11 @@ fn check_records(
     };
     let mut errors = Vec::new();
     let mut index = 0;
-    checked.bytes = scan_with(header, records, limits.decompressed, inspector, |record| {
+    let may_fill_window = limits.window < limits.decompressed
+        && header.codec() == Ok(Codec::Zstd)
+        && largest_window(records) > limits.window;
+    let max_bytes = if may_fill_window { limits.window } else { limits.decompressed };
+    checked.bytes = scan_with(header, records, max_bytes, inspector, |record| {
         let timestamp = header.record_timestamp(record.timestamp_delta);
         // Use the create time even if the batch was copied from a LogAppendTime topic.
         let created = header.base_timestamp.wrapping_add(record.timestamp_delta);
@@ -333,6 +347,10 @@ fn check_records(
         } else {
             ControlFlow::Break(())
         }
+    })
+    .map_err(|error| match error {
+        BatchError::TooLarge if may_fill_window => BatchError::WindowTooLarge(limits.window),
+        error => error,
     })
     .map_err(ValidationError::InvalidRecords)?;
     if rules.compacted && checked.bytes > MAX_COMPACTED_BYTES as u64 {

@@ -1,6 +1,7 @@
 use super::*;
 use crate::batch::RecordBatch;
 use crate::control::{ControlType, EndTxnMarker};
+use crate::error::BatchError;
 
 #[test]
 fn builds_transaction_marker() {

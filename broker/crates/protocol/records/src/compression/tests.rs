@@ -8,12 +8,27 @@ fn compress(codec: Codec, plain: &[u8]) -> Bytes {
 }
 
 fn compress_at(levels: Levels, codec: Codec, plain: &[u8]) -> Bytes {
-    let mut out = Vec::new();
-    compress_into(codec, levels, &mut out, |writer| {
-        writer.write_all(plain).map_err(|_| BatchError::Decompression)
-    })
-    .unwrap();
-    Bytes::from(out)
+    super::compress(codec, levels, plain).unwrap().into()
+}
+
+/// Text that repeats at short and long distances.
+pub(super) fn orders(bytes: usize) -> Vec<u8> {
+    let order = |n: u32| format!("order {n} of customer {}: {} pieces\n", n * 7919 % 1009, n % 13);
+    (0..).flat_map(|n| order(n).into_bytes()).take(bytes).collect()
+}
+
+/// Bytes that no codec can compress.
+pub(super) fn noise(bytes: usize) -> Vec<u8> {
+    (0..bytes).map(|at| twox_hash::XxHash32::oneshot(0, &at.to_le_bytes()) as u8).collect()
+}
+
+/// The bytes up to the first end of input, or `None` after an error.
+pub(super) fn read_all(reader: io::Result<impl Read>) -> Option<Vec<u8>> {
+    let (mut reader, mut out, mut chunk) = (reader.ok()?, Vec::new(), [0; READ_BYTES]);
+    while let count @ 1.. = reader.read(&mut chunk).ok()? {
+        out.extend_from_slice(&chunk[..count]);
+    }
+    Some(out)
 }
 
 proptest! {
@@ -47,8 +62,7 @@ proptest! {
 
 #[test]
 fn applies_compression_levels() {
-    let order = |n: u32| format!("order {n} of customer {}: {} pieces\n", n * 7919 % 1009, n % 13);
-    let plain: Vec<u8> = (0..8_000).flat_map(|n| order(n).into_bytes()).collect();
+    let plain = orders(300_000);
     let size = |codec, levels| {
         let compressed = compress_at(levels, codec, &plain);
         assert_eq!(&decompress(codec, &compressed, 1 << 20).unwrap()[..], &plain[..]);
@@ -64,6 +78,20 @@ fn applies_compression_levels() {
         lz4(1) < lz4(Levels::default().lz4),
         "the default level should use the fast compressor"
     );
+}
+
+#[test]
+fn round_trips_blocks_up_to_the_exact_limit() {
+    let mixed = [noise(70_000), orders(70_000)].concat();
+    for size in [0, 1, 32 << 10, 64 << 10, (64 << 10) + 1, mixed.len()] {
+        for codec in CODECS {
+            let compressed = compress(codec, &mixed[..size]);
+            assert!(decompress(codec, &compressed, size).unwrap() == mixed[..size], "{codec:?}");
+            if size > 0 {
+                assert_eq!(decompress(codec, &compressed, size - 1), Err(BatchError::TooLarge));
+            }
+        }
+    }
 }
 
 #[test]

@@ -2,14 +2,16 @@
 //! magic, two version words, then blocks of {int32 size, raw snappy}. A stream without the magic
 //! is one raw snappy block; streams may be concatenated.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 
 use snap::raw::{Decoder as Raw, Encoder as RawEncoder, decompress_len, max_compress_len};
 
-const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
-const HEADER_LEN: usize = 16;
+/// The magic and both version words.
+pub(super) const HEADER: [u8; 16] = *b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
+const MAGIC: &[u8] = HEADER.split_at(8).0;
+const HEADER_LEN: usize = HEADER.len();
 /// Bytes per block, snappy-java's default.
-const BLOCK: usize = 32 << 10;
+pub(super) const BLOCK: usize = 32 << 10;
 /// Upper bound of Snappy's expansion ratio. Larger declared lengths are rejected before allocating.
 const MAX_EXPANSION: usize = 32;
 
@@ -22,7 +24,7 @@ pub(super) struct Decoder<'a> {
 
 impl<'a> Decoder<'a> {
     pub(super) fn new(payload: &'a [u8]) -> Self {
-        let raw = payload.len() < HEADER_LEN || payload[..MAGIC.len()] != MAGIC;
+        let raw = payload.len() < HEADER_LEN || !payload.starts_with(MAGIC);
         let rest = if raw { payload } else { &payload[HEADER_LEN..] };
         Self { rest, raw, block: Vec::new(), position: 0 }
     }
@@ -34,7 +36,7 @@ impl<'a> Decoder<'a> {
         if self.raw {
             return self.expand(self.rest.len()).map(|()| true);
         }
-        if self.rest.len() >= HEADER_LEN && self.rest[..MAGIC.len()] == MAGIC {
+        if self.rest.len() >= HEADER_LEN && self.rest.starts_with(MAGIC) {
             self.rest = &self.rest[HEADER_LEN..];
             return Ok(true);
         }
@@ -72,49 +74,14 @@ impl Read for Decoder<'_> {
     }
 }
 
-pub(super) struct Encoder<'a> {
-    out: &'a mut Vec<u8>,
-    pending: Vec<u8>,
-}
-
-impl<'a> Encoder<'a> {
-    pub(super) fn new(out: &'a mut Vec<u8>) -> Self {
-        out.extend_from_slice(&MAGIC);
-        out.extend_from_slice(&1i32.to_be_bytes());
-        out.extend_from_slice(&1i32.to_be_bytes());
-        Self { out, pending: Vec::with_capacity(BLOCK) }
-    }
-
-    pub(super) fn finish(mut self) -> io::Result<()> {
-        if self.pending.is_empty() { Ok(()) } else { self.flush_block() }
-    }
-
-    fn flush_block(&mut self) -> io::Result<()> {
-        let start = self.out.len();
-        self.out.resize(start + 4 + max_compress_len(self.pending.len()), 0);
-        let size = RawEncoder::new()
-            .compress(&self.pending, &mut self.out[start + 4..])
-            .map_err(|_| invalid())?;
-        self.out[start..start + 4].copy_from_slice(&(size as i32).to_be_bytes());
-        self.out.truncate(start + 4 + size);
-        self.pending.clear();
-        Ok(())
-    }
-}
-
-impl Write for Encoder<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let count = bytes.len().min(BLOCK - self.pending.len());
-        self.pending.extend_from_slice(&bytes[..count]);
-        if self.pending.len() == BLOCK {
-            self.flush_block()?;
-        }
-        Ok(count)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+/// Appends a block of at most [`BLOCK`] bytes.
+pub(super) fn put_block(plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+    let start = out.len() + 4;
+    out.resize(start + max_compress_len(plain.len()), 0);
+    let size = RawEncoder::new().compress(plain, &mut out[start..]).map_err(|_| invalid())?;
+    out[start - 4..start].copy_from_slice(&(size as i32).to_be_bytes());
+    out.truncate(start + size);
+    Ok(())
 }
 
 fn invalid() -> io::Error {

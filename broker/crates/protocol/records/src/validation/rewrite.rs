@@ -1,12 +1,10 @@
 //! Rewrites batches that need another codec or have gaps in their offset deltas.
 
-use std::io::Read;
-
 use bytes::Bytes;
 
-use super::{ValidationError, ValidationRules, too_large};
+use super::{CheckedRecords, ValidationError, ValidationRules, too_large};
 use crate::batch::EncodedBatch;
-use crate::compression::{Codec, compress_into, decompress, decompressor};
+use crate::compression::{Codec, compress, compress_from, decompress, decompressor};
 use crate::header::{BatchError, BatchHeader};
 use crate::record::Records;
 
@@ -21,30 +19,22 @@ pub(super) fn rewrite(
     records: &Bytes,
     target: Codec,
     rules: &ValidationRules,
-    deltas_in_order: bool,
+    checked: &CheckedRecords,
 ) -> Result<EncodedBatch, ValidationError> {
     let codec = header.codec().map_err(ValidationError::Corrupt)?;
     let invalid = ValidationError::InvalidRecords;
-    let mut out = Vec::new();
-    if deltas_in_order {
-        // Limit the output to stop decompression bombs early.
-        let limit = if target == Codec::None { rules.max_message_bytes as u64 } else { u64::MAX };
-        let mut source = decompressor(codec, records).map_err(invalid)?.take(limit);
-        compress_into(target, rules.levels, &mut out, |writer| {
-            std::io::copy(&mut source, writer).map(drop).map_err(|_| BatchError::Decompression)
-        })
-        .map_err(invalid)?;
-        if source.limit() == 0 {
+    let out = if checked.deltas_in_order {
+        if target == Codec::None && checked.bytes >= rules.max_message_bytes as u64 {
             return Err(too_large(rules.max_message_bytes + 1, rules));
         }
+        let source = decompressor(codec, records).map_err(invalid)?;
+        compress_from(target, rules.levels, source, checked.bytes)
+            .map_err(|_| invalid(BatchError::Decompression))?
     } else {
         let plain = decompress(codec, records, MAX_RENUMBERED).map_err(invalid)?;
         let renumbered = renumber(header, &plain).map_err(invalid)?;
-        compress_into(target, rules.levels, &mut out, |writer| {
-            writer.write_all(&renumbered).map_err(|_| BatchError::Decompression)
-        })
-        .map_err(invalid)?;
-    }
+        compress(target, rules.levels, &renumbered).map_err(invalid)?
+    };
     stored.attributes = stored.attributes & !0b111 | target.bits();
     let batch = EncodedBatch::seal(stored, Bytes::from(out));
     if batch.size() > rules.max_message_bytes {

@@ -1,6 +1,7 @@
 use super::*;
 use crate::batch::RecordBatch;
 use crate::builder::{BatchBuilder, BatchOptions, ProducerFields};
+use crate::compression::zstandard::tests::streamed;
 use proptest::prelude::*;
 
 const NOW: i64 = 1_700_000_000_000;
@@ -270,7 +271,7 @@ fn compacted_topic_rejects_batch_too_large_to_clean() {
 
 #[test]
 fn stops_at_decode_limits() {
-    let limits = DecodeLimits { decompressed: 50_000, rewritten: 1_000 };
+    let limits = DecodeLimits { decompressed: 50_000, rewritten: 1_000, ..DecodeLimits::MAX };
     for (codec, target, size, fits) in [
         (Codec::None, None, 100_000, true),
         (Codec::Zstd, None, 40_000, true),
@@ -284,7 +285,37 @@ fn stops_at_decode_limits() {
         let rules = ValidationRules { codec: target, ..ValidationRules::default() };
         let full = validate(&bytes, &rules, NOW).unwrap();
         assert!(full.decoded_bytes.abs_diff(size as u64) < 20);
-        let expected = if fits { Ok(full) } else { Err(DecodeLimits::EXCEEDED) };
+        let exceeded = ValidationError::InvalidRecords(BatchError::TooLarge);
+        assert!(exceeded.exceeds_limits());
+        let expected = if fits { Ok(full) } else { Err(exceeded) };
+        assert_eq!(validate_with(&bytes, &rules, limits, NOW, &mut ()), expected);
+    }
+}
+
+#[test]
+fn limits_only_the_filled_part_of_a_zstd_window() {
+    let limits = DecodeLimits { window: 1 << 20, ..DecodeLimits::MAX };
+    let cases: [(&[u32], usize, bool); 4] = [
+        (&[27], 1_000_000, true),
+        (&[20], 3_000_000, true),
+        (&[27], 1_100_000, false),
+        (&[10, 27, 10], 3_600_000, false),
+    ];
+    for (window_logs, size, fits) in cases {
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.append(NOW, None, Some(&vec![0; size]));
+        let plain = builder.build();
+        let [_, records] = plain.parts();
+        let parts = records.chunks(records.len().div_ceil(window_logs.len()));
+        let frames = parts.zip(window_logs).flat_map(|(part, log)| streamed(part, *log));
+        let header = BatchHeader { attributes: Codec::Zstd.bits(), ..plain.header() };
+        let bytes = EncodedBatch::seal(header, frames.collect()).to_bytes();
+        let rules = ValidationRules::default();
+        let full = validate(&bytes, &rules, NOW).unwrap();
+        assert_eq!(full.decoded_bytes, records.len() as u64);
+        let exceeded = ValidationError::InvalidRecords(BatchError::WindowTooLarge(1 << 20));
+        assert!(exceeded.exceeds_limits());
+        let expected = if fits { Ok(full) } else { Err(exceeded) };
         assert_eq!(validate_with(&bytes, &rules, limits, NOW, &mut ()), expected);
     }
 }

@@ -6,8 +6,8 @@ use barnabas_http::client::Url;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_net::ListenerRole;
-use barnabas_records::compression::compress_into;
-use barnabas_records::{BatchError, Codec, Levels};
+use barnabas_records::compression::compress;
+use barnabas_records::{Codec, Levels};
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::telemetry::{Collector, CollectorSettings};
 use barnabas_wire::api::{GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
@@ -66,12 +66,7 @@ fn subscription() -> Vec<MetadataRecord> {
 }
 
 fn gzip(bytes: &[u8]) -> Bytes {
-    let mut out = Vec::new();
-    compress_into(Codec::Gzip, Levels::default(), &mut out, |writer| {
-        writer.write_all(bytes).map_err(|_| BatchError::Decompression)
-    })
-    .expect("compression should succeed");
-    out.into()
+    compress(Codec::Gzip, Levels::default(), bytes).expect("compression should succeed").into()
 }
 
 #[tokio::test]

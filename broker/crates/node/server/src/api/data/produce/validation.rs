@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use barnabas_metadata::config::SchemaValidation;
+use barnabas_records::compression::ORDINARY_WINDOW_BYTES;
 use barnabas_records::validation::validate_with;
 use barnabas_records::{
     BatchHeader, Codec, DecodeLimits, Levels, Validated, ValidationError, ValidationRules,
@@ -15,6 +16,7 @@ use barnabas_registry::Image;
 use barnabas_registry::validation::{BatchCheck, Findings, RequestBudget, SchemaSource};
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_runtime::cpu::{SMALL_TREE_BYTES, THREAD_MEMORY_BYTES, Unavailable};
+use barnabas_runtime::machine;
 use barnabas_schema::Schema;
 use barnabas_schema::framing::SchemaId;
 use bytes::Bytes;
@@ -43,6 +45,8 @@ const INLINE_STEPS_PER_BYTE: usize = 4;
 const COPIES: u64 = 3;
 /// The decoded size up to which a batch needs none of the pool's shared memory.
 const ORDINARY_BYTES_MAX: u64 = THREAD_MEMORY_BYTES / COPIES;
+/// A batch may fill a zstd window up to this fraction of the broker's memory.
+const WINDOW_MEMORY_DIVISOR: usize = 8;
 /// A Snappy block is decoded whole, whatever the limits are.
 const SNAPPY_RATIO_MAX: u64 = 32;
 
@@ -93,6 +97,7 @@ impl BatchValidation<'_> {
         let limits = DecodeLimits {
             decompressed: INLINE_COST_MAX / cost,
             rewritten: if is_fast { INLINE_COST_MAX / CONVERSION_COST } else { 0 },
+            window: ORDINARY_WINDOW_BYTES,
         };
         let verdict = self.attempt(limits, 0, Some(INLINE_STEPS_PER_BYTE * self.records.len()));
         *spent += match &verdict.validated {
@@ -108,13 +113,16 @@ impl BatchValidation<'_> {
 
     /// Validates in the CPU pool, and charges the time to the client's request quota.
     pub(super) async fn run_in_pool(&self) -> Result<Verdict, Unavailable> {
-        let ordinary =
-            DecodeLimits { decompressed: ORDINARY_BYTES_MAX, rewritten: ORDINARY_BYTES_MAX };
+        let mut limits = DecodeLimits {
+            decompressed: ORDINARY_BYTES_MAX,
+            rewritten: ORDINARY_BYTES_MAX,
+            window: ORDINARY_WINDOW_BYTES,
+        };
         let (mut is_large, mut tree_bytes) = (false, 0);
         loop {
-            let limits = if is_large { DecodeLimits::MAX } else { ordinary };
             let verdict = self.attempt_in_pool(limits, tree_bytes).await?;
-            if !is_large && verdict.validated == Err(DecodeLimits::EXCEEDED) {
+            if !is_large && verdict.validated.as_ref().is_err_and(ValidationError::exceeds_limits) {
+                limits = final_limits(machine::memory_bytes());
                 // The next attempt reserves all shared memory anyway.
                 (is_large, tree_bytes) = (true, usize::MAX);
             } else if let Some(bytes) = verdict.needed_memory {
@@ -162,7 +170,7 @@ impl BatchValidation<'_> {
         let (now_ms, mut budget) = (self.ctx.node().clock.wall_ms(), self.budget);
         let Some(schemas) = self.schemas else {
             let validated = validate_with(self.records, &self.rules, limits, now_ms, &mut ());
-            let is_limited = validated == Err(DecodeLimits::EXCEEDED);
+            let is_limited = validated.as_ref().is_err_and(ValidationError::exceeds_limits);
             let findings = Findings::default();
             return Verdict { validated, findings, budget, is_limited, needed_memory: None };
         };
@@ -183,7 +191,7 @@ impl BatchValidation<'_> {
         let is_limited = check.is_out_of_steps()
             || needed_memory.is_some()
             || source.needs_pool.load(Ordering::Relaxed)
-            || validated == Err(DecodeLimits::EXCEEDED);
+            || validated.as_ref().is_err_and(ValidationError::exceeds_limits);
         budget.charge(self.records.len(), &check);
         let findings = if validated.is_ok() { check.finish() } else { Findings::default() };
         Verdict { validated, findings, budget, is_limited, needed_memory }
@@ -197,6 +205,12 @@ impl BatchValidation<'_> {
         self.schemas
             .is_some_and(|it| [it.key, it.value].iter().flatten().any(|rule| rule.checks_payload))
     }
+}
+
+/// The limits of the last attempt. The largest zstd window, 128 MiB, fits into 1 GiB of `memory`.
+fn final_limits(memory: Option<usize>) -> DecodeLimits {
+    let window = memory.map_or(u64::MAX, |bytes| (bytes / WINDOW_MEMORY_DIVISOR) as u64);
+    DecodeLimits { window: window.max(ORDINARY_WINDOW_BYTES), ..DecodeLimits::MAX }
 }
 
 /// This broker's registry, for one attempt.
@@ -230,5 +244,17 @@ impl SchemaSource for LocalSchemas<'_> {
     fn may_read(&self, subject: &str) -> bool {
         let allows = |operation| self.ctx.allows_unaudited(operation, Resource::Topic(subject));
         allows(Operation::Read) || allows(Operation::Write)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn zstd_window_limit_follows_memory() {
+        let window_mib = |memory_mib: usize| final_limits(Some(memory_mib << 20)).window >> 20;
+        assert_eq!([32, 256, 1024].map(window_mib), [8, 32, 128]);
+        assert_eq!(final_limits(None), DecodeLimits::MAX);
     }
 }
