@@ -115,6 +115,9 @@ impl BatchFilter {
         if header.base_offset >= self.map_end_offset {
             return Ok(Filtered::Unchanged);
         }
+        if self.offset_map.is_batch_superseded(header) {
+            return Ok(Filtered::Nothing);
+        }
         let horizon = header.delete_horizon_ms();
         let horizon_passed = horizon.is_some_and(|horizon| self.now_ms >= horizon);
         let plain = batch.decompress(MAX_COMPACTED_BYTES)?;
@@ -124,8 +127,7 @@ impl BatchFilter {
             }
             // Records without a key are discarded.
             let Some(key) = record.key else { return false };
-            let is_newest = self.offset_map.get(key).is_none_or(|newest| record.offset >= newest);
-            is_newest
+            !self.offset_map.is_superseded(header, key, record.offset)
                 && (record.value.is_some() || !horizon_passed || self.defer_removal(record.offset))
         })
     }

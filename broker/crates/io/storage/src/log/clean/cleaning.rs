@@ -85,8 +85,8 @@ impl Cleaning<'_> {
     /// Builds the offset map for `from..upto`, stopping early when it is full. Also returns the
     /// offset reached.
     fn newest_offsets(&self, from: i64, upto: i64) -> Result<(OffsetMap, i64), CleanError> {
-        let keys = (upto - from).unsigned_abs();
-        let mut newest = OffsetMap::new(keys, self.options.key_bytes, self.options.load_factor);
+        let mut newest =
+            OffsetMap::new(from..upto, self.options.key_bytes, self.options.load_factor);
         let mut transactions = self.transactions(from, upto)?;
         let dirty = &self.view.segments[self.view.floor(from)..self.view.floor(upto)];
         for segment in dirty {
@@ -103,14 +103,8 @@ impl Cleaning<'_> {
                 if transactions.is_aborted(header) {
                     return Ok(ControlFlow::Continue(()));
                 }
-                for record in batch.records(&plain) {
-                    let record = record?;
-                    let Some(key) = record.key.filter(|_| record.offset >= from) else { continue };
-                    if !newest.put(key, record.offset) {
-                        return Ok(ControlFlow::Break(record.offset));
-                    }
-                }
-                Ok(ControlFlow::Continue(()))
+                let full_at = newest.put_batch(header, &plain)?;
+                Ok(full_at.map_or(ControlFlow::Continue(()), ControlFlow::Break))
             })?;
             if let ControlFlow::Break(covered) = flow {
                 return Ok((newest, covered));
