@@ -223,6 +223,27 @@ async fn expensive_batch_delays_only_its_connection() {
 }
 
 #[tokio::test]
+async fn accepts_zstd_batches_with_the_largest_window() {
+    const AT_WINDOW: usize = 5;
+    let server = server::start(1, &[]).await;
+    let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
+    let bytes = batch(options, server.now_ms(), &[&vec![0; 9 << 20]]);
+    let original = Batches::new(bytes).next().unwrap().unwrap();
+    let mut frame = original.payload().to_vec();
+    // The exponent of 128 MiB, in KiB.
+    frame[AT_WINDOW] = 17 << 3;
+    let large = barnabas_records::EncodedBatch::seal(original.header, frame.into()).to_bytes();
+    let clients = (0..3).map(|_| async {
+        let response = server.connect().await.produce(0, large.clone()).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        response.base_offset
+    });
+    let mut offsets = futures::future::join_all(clients).await;
+    offsets.sort_unstable();
+    assert_eq!(offsets, [0, 1, 2]);
+}
+
+#[tokio::test]
 async fn keeps_order_of_cheap_and_expensive_batches() {
     let server = server::start(1, &[("compression.type", "lz4")]).await;
     let mut client = server.connect().await;
