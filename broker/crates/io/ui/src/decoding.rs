@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use barnabas_records::Record;
 use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
-use barnabas_schema::{Format, LogicalTypes, Schema};
+use barnabas_schema::{Format, JsonForm, Schema};
 use tokio::time::{Instant, timeout};
 
 use crate::limits::TREE_BYTES_MAX;
@@ -26,15 +26,6 @@ const PAYLOAD_MAX: usize = 1 << 20;
 pub(crate) enum Side {
     Key,
     Value,
-}
-
-/// The JSON of data that has a schema.
-#[derive(Clone, Copy)]
-pub(crate) enum Form {
-    /// Can be encoded again.
-    Displayed,
-    /// See [`Schema::decode_declared`].
-    Declared,
 }
 
 /// A schema that must be [loaded](Decoder::load) before the record is decoded again.
@@ -97,14 +88,14 @@ impl Decoder {
         record: &Record<'a>,
         side: Side,
     ) -> Result<Option<Data<'a>>, MissingSchema> {
-        self.decode_as(record, side, Form::Displayed)
+        self.decode_as(record, side, JsonForm::Displayed)
     }
 
     pub(crate) fn decode_as<'a>(
         &mut self,
         record: &Record<'a>,
         side: Side,
-        form: Form,
+        form: JsonForm,
     ) -> Result<Option<Data<'a>>, MissingSchema> {
         let (raw, header) = match side {
             Side::Key => (record.key, KEY_HEADER),
@@ -149,16 +140,14 @@ impl Decoder {
         Ok(Some(data))
     }
 
-    fn json(&mut self, schema: &Schema, payload: &[u8], form: Form) -> Result<Vec<u8>, String> {
+    fn json(&mut self, schema: &Schema, payload: &[u8], form: JsonForm) -> Result<Vec<u8>, String> {
         let bytes = (payload.len() <= PAYLOAD_MAX).then(|| schema.decoding_bytes(payload));
         self.decoded_bytes += bytes.unwrap_or(0);
         if bytes.is_none_or(|bytes| bytes > TREE_BYTES_MAX) {
             return Err("Too large: use barnabas consume --decode.".to_owned());
         }
-        let decoded = match form {
-            Form::Displayed => schema.decode_as(payload, LogicalTypes::Readable),
-            Form::Declared => schema.decode_declared(payload),
-        };
-        decoded.map(|it| it.to_string().into_bytes()).map_err(|error| error.to_string())
+        let mut json = Vec::with_capacity(3 * payload.len());
+        schema.decode_to(payload, form, &mut json).map_err(|error| error.to_string())?;
+        Ok(json)
     }
 }

@@ -1,10 +1,10 @@
 //! The conditions of a search.
 
 use barnabas_records::Record;
-use barnabas_schema::Json;
+use barnabas_schema::{Json, JsonForm};
 use serde::Deserialize;
 
-use crate::decoding::{Data, Decoder, Form, MissingSchema, Side};
+use crate::decoding::{Data, Decoder, MissingSchema, Side};
 use crate::excerpt::{Excerpt, integer};
 use crate::field::{FieldCondition, Found, split, unquote};
 use crate::limits::TREE_BYTES_MAX;
@@ -120,7 +120,7 @@ impl Filter {
         decoder: &mut Decoder,
     ) -> Result<Verdict, MissingSchema> {
         let mut found = Some(Found::Absent);
-        for form in [Form::Declared, Form::Displayed] {
+        for form in [JsonForm::Declared, JsonForm::Displayed] {
             let Some(data) = decoder.decode_as(record, Side::Value, form)? else { break };
             found = self.find(&data.bytes).filter(|it| *it == Found::Match || data.error.is_none());
             if found != Some(Found::Absent) || data.format.is_none() {

@@ -18,7 +18,7 @@ mod validate;
 use self::model::{Kind, Model};
 use self::validate::Validator;
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{DecimalBytes, LogicalTypes};
+use crate::decoded::{DecimalBytes, JsonForm, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::format::Dependency;
 use crate::memory;
@@ -103,16 +103,23 @@ impl ParsedSchema for AvroSchema {
         encode::encode(&self.model, value, decimals)
     }
 
+    fn try_encode_text(&self, text: &[u8], decimals: DecimalBytes) -> Option<Vec<u8>> {
+        encode::encode_text(&self.model, text, decimals)
+    }
+
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
-        self.decode_as(payload, LogicalTypes::Raw)
+        let mut text = Vec::new();
+        self.decode_to(payload, JsonForm::Encodable(LogicalTypes::Raw), &mut text)?;
+        Ok(Json::from_decoded(&text)?)
     }
 
-    fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Json, DataError> {
-        decode::decode(&self.model, payload, form)
-    }
-
-    fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
-        decode::decode_untagged(&self.model, payload)
+    fn decode_to(
+        &self,
+        payload: &[u8],
+        form: JsonForm,
+        out: &mut Vec<u8>,
+    ) -> Result<(), DataError> {
+        decode::decode(&self.model, payload, form, out)
     }
 
     fn parsed_bytes(&self) -> usize {

@@ -18,6 +18,7 @@ use std::sync::OnceLock;
 use self::graph::Graph;
 use self::validation::Rules;
 use crate::compatibility::{Incompatibility, Policy};
+use crate::decoded::JsonForm;
 use crate::error::{DataError, SchemaError, excerpt};
 use crate::format::Dependency;
 use crate::memory;
@@ -114,8 +115,8 @@ impl ParsedSchema for JsonSchema {
     }
 
     fn encoding_bytes(&self, value: &Json) -> usize {
-        let payload = value.to_string();
-        payload.capacity() + self.validation_bytes(payload.as_bytes())
+        let payload = value.to_vec();
+        payload.capacity() + self.validation_bytes(&payload)
     }
 
     fn decoding_bytes(&self, payload: &[u8]) -> usize {
@@ -135,7 +136,7 @@ impl ParsedSchema for JsonSchema {
     }
 
     fn encode(&self, value: &Json, _message: Option<&str>) -> Result<Vec<u8>, DataError> {
-        let payload = value.to_string().into_bytes();
+        let payload = value.to_vec();
         self.validate(&payload).map_err(|mut error| {
             if error.message.ends_with("found string") {
                 error.message.push_str(": write the value without quotes, or omit a missing one");
@@ -149,5 +150,10 @@ impl ParsedSchema for JsonSchema {
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
         validation::check_decoded_size(payload)?;
         Json::from_slice(payload).map_err(|error| DataError::new(error.to_string()))
+    }
+
+    fn decode_to(&self, payload: &[u8], _: JsonForm, out: &mut Vec<u8>) -> Result<(), DataError> {
+        validation::check_decoded_size(payload)?;
+        Ok(Json::compact(payload, out)?)
     }
 }

@@ -16,9 +16,10 @@ mod parsed;
 mod protobuf;
 mod schema;
 mod tree;
+pub mod write;
 
 pub use compatibility::{Incompatibility, Policy};
-pub use decoded::{DecimalBytes, LogicalTypes};
+pub use decoded::{DecimalBytes, JsonForm, LogicalTypes};
 pub use error::{DataError, DataErrorKind, SchemaError};
 pub use format::{Dependency, Format};
 pub use schema::Schema;

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{DecimalBytes, LogicalTypes};
+use crate::decoded::{DecimalBytes, JsonForm};
 use crate::error::{DataError, SchemaError};
 use crate::tree::Json;
 
@@ -78,10 +78,25 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
         self.encode(value, message)
     }
 
-    fn decode_as(&self, payload: &[u8], _form: LogicalTypes) -> Result<Json, DataError> {
-        self.decode(payload)
+    /// Encodes JSON text without its tree. `None` if that is impossible, or the text is invalid.
+    fn try_encode_text(&self, _text: &[u8], _decimals: DecimalBytes) -> Option<Vec<u8>> {
+        None
     }
 
+    /// May leave a part of the text in `out` on failure.
+    fn decode_to(
+        &self,
+        payload: &[u8],
+        form: JsonForm,
+        out: &mut Vec<u8>,
+    ) -> Result<(), DataError> {
+        let is_declared = form == JsonForm::Declared;
+        let value = if is_declared { self.decode_declared(payload) } else { self.decode(payload) }?;
+        value.write(out, form.is_encodable());
+        Ok(())
+    }
+
+    /// The tree of [`JsonForm::Declared`], for the default [`Self::decode_to`].
     fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
         self.decode(payload)
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::avro::AvroSchema;
 use crate::compatibility::{Incompatibility, Policy};
-use crate::decoded::{DecimalBytes, LogicalTypes};
+use crate::decoded::{DecimalBytes, JsonForm};
 use crate::error::{DataError, SchemaError};
 use crate::format::{Dependency, Format};
 use crate::json::JsonSchema;
@@ -13,7 +13,7 @@ use crate::limits::{
 };
 use crate::parsed::AnySchema;
 use crate::protobuf::ProtobufSchema;
-use crate::tree::Json;
+use crate::tree::{Json, JsonError};
 
 /// A parsed schema with its references resolved.
 ///
@@ -71,7 +71,7 @@ impl Schema {
         self.parsed.encoding_bytes(value)
     }
 
-    /// Estimates the peak memory of [`Self::decode`], to which its time is proportional.
+    /// Estimates the peak memory of decoding, to which its time is proportional.
     pub fn decoding_bytes(&self, payload: &[u8]) -> usize {
         self.parsed.decoding_bytes(payload)
     }
@@ -190,15 +190,28 @@ impl Schema {
         self.parsed.encode_as(value, message, decimals)
     }
 
-    /// Like [`Self::decode`], with Avro's logical types in the given `form`.
-    pub fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Json, DataError> {
-        self.parsed.decode_as(payload, form)
+    /// Like [`Self::encode_as`] after [`Json::from_input`], whose error is the outer one.
+    pub fn encode_text(
+        &self,
+        text: &[u8],
+        message: Option<&str>,
+        decimals: DecimalBytes,
+    ) -> Result<Result<Vec<u8>, DataError>, JsonError> {
+        match self.parsed.try_encode_text(text, decimals) {
+            Some(payload) => Ok(Ok(payload)),
+            None => Ok(self.encode_as(&Json::from_input(text)?, message, decimals)),
+        }
     }
 
-    /// Like [`Self::decode`], with the structure and the names that the schema declares: Avro's
-    /// unions have no tags, and Protobuf's fields keep their names. Logical types are readable.
-    pub fn decode_declared(&self, payload: &[u8]) -> Result<Json, DataError> {
-        self.parsed.decode_declared(payload)
+    /// Decodes `payload` and appends its compact JSON. Appends nothing on failure.
+    pub fn decode_to(
+        &self,
+        payload: &[u8],
+        form: JsonForm,
+        out: &mut Vec<u8>,
+    ) -> Result<(), DataError> {
+        let start = out.len();
+        self.parsed.decode_to(payload, form, out).inspect_err(|_| out.truncate(start))
     }
 
     /// Like [`Self::decode`], for a Protobuf `message` without message indexes.

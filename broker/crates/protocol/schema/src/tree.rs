@@ -3,6 +3,7 @@
 //! `serde_json` can do both, but only through features that would change its behaviour for every
 //! crate in the build.
 
+mod compact;
 mod convert;
 mod number;
 mod parse;
@@ -12,6 +13,8 @@ mod tests;
 
 pub use number::{FloatStyle, Number};
 pub use parse::JsonError;
+pub(crate) use parse::{Parser, Token};
+pub(crate) use print::write_escaped;
 
 /// The members of an object in document order. Equality ignores the order.
 pub type Object = indexmap::IndexMap<String, Json>;

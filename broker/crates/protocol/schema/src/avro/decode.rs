@@ -1,156 +1,223 @@
-//! Converts a payload to Avro's JSON encoding.
+//! Converts a payload to the text of Avro's JSON encoding.
+
+use std::fmt::Debug;
+use std::io::Write;
+use std::ops::Range;
+
+use indexmap::IndexMap;
 
 use super::binary::{OutputSize, Reader, Result, check_depth};
 use super::logical::{DecimalType, TemporalType, check_string};
-use super::model::{Kind, Model, TypeId};
-use crate::decoded::{DecimalBytes, LogicalTypes};
-use crate::tree::{Json, Object};
+use super::model::{Fields, Kind, Model, TypeId};
+use crate::decoded::{DecimalBytes, JsonForm, LogicalTypes};
+use crate::tree::{Json, write_escaped};
+use crate::write;
 
-pub(super) fn decode(model: &Model, payload: &[u8], form: LogicalTypes) -> Result<Json> {
-    Decoder::new(model, Some(form)).root(payload)
+/// May leave a part of the text in `out` on failure.
+pub(super) fn decode(
+    model: &Model,
+    payload: &[u8],
+    form: JsonForm,
+    out: &mut Vec<u8>,
+) -> Result<()> {
+    let is_readable = form != JsonForm::Encodable(LogicalTypes::Raw);
+    Decoder { model, size: OutputSize::default(), out: Some(out), form, is_readable }.root(payload)
 }
 
-pub(super) fn decode_untagged(model: &Model, payload: &[u8]) -> Result<Json> {
-    Decoder { tags_unions: false, ..Decoder::new(model, Some(LogicalTypes::Readable)) }
-        .root(payload)
-}
-
-/// The size of the values that decoding builds before it ends or fails.
+/// The size of the tree of the values that decoding reads before it ends or fails.
 pub(super) fn measure(model: &Model, payload: &[u8]) -> usize {
-    let mut decoder = Decoder::new(model, None);
+    let (size, form) = (OutputSize::default(), JsonForm::Encodable(LogicalTypes::Raw));
+    let mut decoder = Decoder { model, size, out: None, form, is_readable: false };
     _ = decoder.root(payload);
     decoder.size.0
 }
 
 struct Decoder<'a> {
     model: &'a Model,
+    /// Counts the size of a tree, so that the text can be parsed within the same limit.
     size: OutputSize,
-    /// `None` only measures: arrays and strings stay empty, and objects drop their members.
-    form: Option<LogicalTypes>,
-    tags_unions: bool,
+    /// `None` only measures.
+    out: Option<&'a mut Vec<u8>>,
+    form: JsonForm,
+    /// Whether logical types get their readable form in the current union branch.
+    is_readable: bool,
 }
 
-impl<'a> Decoder<'a> {
-    fn new(model: &'a Model, form: Option<LogicalTypes>) -> Self {
-        Self { model, size: OutputSize::default(), form, tags_unions: true }
-    }
-
-    fn root(&mut self, payload: &[u8]) -> Result<Json> {
+impl Decoder<'_> {
+    fn root(&mut self, payload: &[u8]) -> Result<()> {
         if self.model.is_raw_bytes() {
             return self.bytes(self.model.root, payload);
         }
         let mut reader = Reader(payload);
-        let value = self.value(self.model.root, &mut reader, 0)?;
-        reader.finish().map(|()| value)
+        self.value(self.model.root, &mut reader, 0)?;
+        reader.finish()
     }
 
-    fn value(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
+    fn value(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
         check_depth(depth)?;
         self.size.add(size_of::<Json>())?;
         match &self.model.types[id].kind {
-            Kind::Null => Ok(Json::Null),
-            Kind::Boolean => reader.boolean().map(Json::from),
-            Kind::Int => reader.int().map(|it| self.integer(id, it)),
-            Kind::Long => reader.long().map(|it| self.integer(id, it)),
-            Kind::Float => reader.array().map(|bytes| f32::from_le_bytes(bytes).into()),
-            Kind::Double => reader.array().map(|bytes| f64::from_le_bytes(bytes).into()),
-            Kind::Bytes => self.bytes(id, reader.bytes()?),
-            Kind::Fixed(size) => self.bytes(id, reader.fixed(*size)?),
-            Kind::String => self.text(reader.string()?).map(|it| self.string(id, it)),
+            Kind::Null => self.write(|out| out.extend_from_slice(b"null")),
+            Kind::Boolean => {
+                let value = reader.boolean()?;
+                self.write(|out| write::boolean(out, value));
+            }
+            Kind::Int => self.integer(id, reader.int()?),
+            Kind::Long => self.integer(id, reader.long()?),
+            Kind::Float => self.float(f32::from_le_bytes(reader.array()?)),
+            Kind::Double => self.float(f64::from_le_bytes(reader.array()?)),
+            Kind::Bytes => self.bytes(id, reader.bytes()?)?,
+            Kind::Fixed(size) => self.bytes(id, reader.fixed(*size)?)?,
+            Kind::String => {
+                let text = reader.string()?;
+                self.count(text)?;
+                self.string(id, text);
+            }
             Kind::Enum { symbols, .. } => {
-                self.text(&symbols[reader.index(symbols.len())?]).map(Json::from)
+                let symbol = &symbols[reader.index(symbols.len())?];
+                self.count(symbol)?;
+                self.write(|out| write::string(out, symbol));
             }
-            Kind::Union(ids) => self.union(ids, reader, depth),
-            Kind::Array(items) => self.array(*items, reader, depth + 1),
-            Kind::Map(values) => self.map(*values, reader, depth + 1),
-            Kind::Record(fields) => {
-                let mut members = Object::new();
-                for (name, field) in fields {
-                    let value = self.value(field.type_id, reader, depth + 1);
-                    let value = value.map_err(|error| error.within(name))?;
-                    self.insert(&mut members, name, value)?;
-                }
-                members.shrink_to_fit();
-                Ok(Json::Object(members))
-            }
-        }
-    }
-
-    fn union(&mut self, ids: &[TypeId], reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
-        let (id, form) = (ids[reader.index(ids.len())?], self.form);
-        if form == Some(LogicalTypes::Readable) {
-            self.size.add(ids.len())?;
-            // Encoding would prefer the other branch to a readable form.
-            if self.model.is_tag_ambiguous(ids, id) {
-                self.form = Some(LogicalTypes::Raw);
-            }
-        }
-        let value = self.value(id, reader, depth)?;
-        self.form = form;
-        Ok(match value {
-            value if value.is_null() || !self.tags_unions => value,
-            value => Json::object([(self.text(self.model.types[id].label())?, value)]),
-        })
-    }
-
-    fn array(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
-        let mut items = Vec::new();
-        reader.blocks(|reader, count| {
-            for _ in 0..count {
-                let item = self.value(id, reader, depth)?;
-                items.extend(self.form.map(|_| item));
-            }
-            Ok(())
-        })?;
-        items.shrink_to_fit();
-        Ok(Json::Array(items))
-    }
-
-    fn map(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
-        let mut members = Object::new();
-        reader.blocks(|reader, count| {
-            for _ in 0..count {
-                let (key, value) = (reader.string()?, self.value(id, reader, depth)?);
-                self.insert(&mut members, key, value)?;
-            }
-            Ok(())
-        })?;
-        Ok(Json::Object(members))
-    }
-
-    fn insert(&mut self, members: &mut Object, key: &str, value: Json) -> Result<()> {
-        let key = self.text(key)?;
-        if self.form.is_some() {
-            members.insert(key, value);
+            Kind::Union(ids) => self.union(ids, reader, depth)?,
+            Kind::Array(items) => self.array(*items, reader, depth + 1)?,
+            Kind::Map(values) => self.map(*values, reader, depth + 1)?,
+            Kind::Record(fields) => self.record(fields, reader, depth + 1)?,
         }
         Ok(())
     }
 
-    fn text(&mut self, text: &str) -> Result<String> {
-        self.size.add(size_of::<String>() + text.len())?;
-        Ok(self.form.map_or("", |_| text).to_owned())
+    fn record(&mut self, fields: &Fields, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        self.write(|out| out.push(b'{'));
+        for (name, field) in fields {
+            self.write(|out| write::name(out, name));
+            self.value(field.type_id, reader, depth).map_err(|error| error.within(name))?;
+            self.count(name)?;
+        }
+        self.write(|out| out.push(b'}'));
+        Ok(())
     }
 
-    fn integer(&self, id: TypeId, value: i64) -> Json {
-        let readable = self.form.filter(|it| *it == LogicalTypes::Readable);
-        let text = readable.and_then(|_| TemporalType::of(&self.model[id])?.decode(value));
-        text.map_or_else(|| value.into(), Json::from)
+    fn union(&mut self, ids: &[TypeId], reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        let (id, was_readable) = (ids[reader.index(ids.len())?], self.is_readable);
+        if was_readable {
+            self.size.add(ids.len())?;
+            // Encoding would prefer the other branch to a readable form.
+            self.is_readable = !self.model.is_tag_ambiguous(ids, id);
+        }
+        let branch = &self.model.types[id];
+        if self.form == JsonForm::Declared || matches!(branch.kind, Kind::Null) {
+            self.value(id, reader, depth)?;
+        } else {
+            self.write(|out| {
+                out.push(b'{');
+                write::name(out, branch.label());
+            });
+            self.value(id, reader, depth)?;
+            self.count(branch.label())?;
+            self.write(|out| out.push(b'}'));
+        }
+        self.is_readable = was_readable;
+        Ok(())
     }
 
-    fn bytes(&mut self, id: TypeId, bytes: &[u8]) -> Result<Json> {
+    fn array(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        self.write(|out| out.push(b'['));
+        reader.blocks(|reader, count| {
+            (0..count).try_for_each(|_| {
+                self.write(write::separator);
+                self.value(id, reader, depth)
+            })
+        })?;
+        self.write(|out| out.push(b']'));
+        Ok(())
+    }
+
+    /// A repeated key keeps its first position and its last value.
+    fn map(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        self.write(|out| out.push(b'{'));
+        let (origin, mut has_repeats) = (self.position(), false);
+        let mut values = IndexMap::<&str, Range<usize>>::new();
+        reader.blocks(|reader, count| {
+            for _ in 0..count {
+                let key = reader.string()?;
+                self.write(|out| write::name(out, key));
+                let start = self.position() - origin;
+                self.value(id, reader, depth)?;
+                self.count(key)?;
+                self.write(|out| {
+                    has_repeats |= values.insert(key, start..out.len() - origin).is_some();
+                });
+            }
+            Ok(())
+        })?;
+        self.write(|out| {
+            if has_repeats {
+                let entries = out.split_off(origin);
+                for (key, value) in values {
+                    write::name(out, key);
+                    out.extend_from_slice(&entries[value]);
+                }
+            }
+            out.push(b'}');
+        });
+        Ok(())
+    }
+
+    fn integer(&mut self, id: TypeId, value: i64) {
+        let schema = self.is_readable.then_some(&self.model.types[id]);
+        self.write(|out| match schema.and_then(|it| TemporalType::of(it)?.decode(value)) {
+            Some(text) => write::string(out, &text),
+            None => write::integer(out, value),
+        });
+    }
+
+    fn float<T: Copy + Debug + Into<f64> + Into<Json>>(&mut self, value: T) {
+        self.write(|out| {
+            if Into::<f64>::into(value).is_finite() {
+                let _ = write!(out, "{value:?}");
+            } else {
+                Into::<Json>::into(value).write(out, false);
+            }
+        });
+    }
+
+    fn bytes(&mut self, id: TypeId, bytes: &[u8]) -> Result<()> {
         self.size.add(2 * bytes.len())?;
-        let Some(form) = self.form else { return Ok("".into()) };
-        if form == LogicalTypes::Readable
+        if self.is_readable
             && let Some(decimal) = DecimalType::of(&self.model[id])
             && let Some(number) = decimal.decode(bytes)
         {
-            return self.size.add(decimal.scale).map(|()| number);
+            self.size.add(decimal.scale)?;
+            self.write(|out| number.write(out, false));
+        } else if self.out.is_some() {
+            self.string(id, &bytes.iter().copied().map(char::from).collect::<String>());
         }
-        Ok(self.string(id, bytes.iter().copied().map(char::from).collect()))
+        Ok(())
     }
 
-    fn string(&self, id: TypeId, text: String) -> Json {
-        let check = |_| check_string(&self.model[id], &text, DecimalBytes::Typed).err();
-        if self.form.and_then(check).is_some() { Json::Escaped(text) } else { Json::String(text) }
+    fn string(&mut self, id: TypeId, text: &str) {
+        let (schema, is_encodable) = (&self.model.types[id], self.form.is_encodable());
+        self.write(|out| {
+            if is_encodable && check_string(schema, text, DecimalBytes::Typed).is_err() {
+                write_escaped(out, text);
+            } else {
+                write::string(out, text);
+            }
+        });
+    }
+
+    fn count(&mut self, text: &str) -> Result<()> {
+        self.size.add(size_of::<String>() + text.len())
+    }
+
+    fn position(&self) -> usize {
+        self.out.as_deref().map_or(0, Vec::len)
+    }
+
+    #[inline]
+    fn write(&mut self, append: impl FnOnce(&mut Vec<u8>)) {
+        if let Some(out) = &mut self.out {
+            append(out);
+        }
     }
 }

@@ -4,11 +4,14 @@
 //! `{"type": value}` tag if it matches only one branch. Decimals may be numbers, and dates and
 //! times may be ISO 8601 text.
 
+mod stream;
+
 use std::str::FromStr;
 
+pub(super) use self::stream::encode_text;
 use super::binary::{OutputSize, Reader, Result, check_depth, latin1, put_long};
 use super::logical::{DecimalType, TemporalType, check_string};
-use super::model::{Fields, Kind, Model, TypeId};
+use super::model::{Field, Fields, Kind, Model, TypeId};
 use crate::decoded::DecimalBytes;
 use crate::error::{DataError, excerpt};
 use crate::limits::DECODED_BYTES_MAX;
@@ -18,14 +21,9 @@ use crate::tree::{Json, Number, Object};
 const VALUE_COST_BYTES: usize = 32;
 
 pub(super) fn encode(model: &Model, value: &Json, decimals: DecimalBytes) -> Result<Vec<u8>> {
-    let (out, size) = Default::default();
-    let mut encoder =
-        Encoder { model, out, size, is_in_default: false, has_readable: false, decimals };
+    let mut encoder = Encoder::new(model, decimals);
     encoder.value(model.root, value, 0)?;
-    if model.is_raw_bytes() {
-        return Reader(&encoder.out).bytes().map(Vec::from);
-    }
-    Ok(encoder.out)
+    encoder.finish()
 }
 
 /// The approximate size of the payload, if each object omits `default_bytes`.
@@ -52,7 +50,19 @@ struct Encoder<'a> {
     decimals: DecimalBytes,
 }
 
-impl Encoder<'_> {
+impl<'a> Encoder<'a> {
+    fn new(model: &'a Model, decimals: DecimalBytes) -> Self {
+        let (out, size) = Default::default();
+        Self { model, out, size, is_in_default: false, has_readable: false, decimals }
+    }
+
+    fn finish(self) -> Result<Vec<u8>> {
+        if self.model.is_raw_bytes() {
+            return Reader(&self.out).bytes().map(Vec::from);
+        }
+        Ok(self.out)
+    }
+
     fn value(&mut self, id: TypeId, value: &Json, depth: usize) -> Result<()> {
         check_depth(depth)?;
         self.size.add(VALUE_COST_BYTES)?;
@@ -69,9 +79,14 @@ impl Encoder<'_> {
                     this.value(*id, value, depth + 1)
                 })
             }
+            (Kind::Boolean, Json::Bool(value)) => {
+                self.out.push(u8::from(*value));
+                Ok(())
+            }
             (kind, _) if kind.has_json_type_of(value) => {
                 self.check_meaning(id, value)?;
-                self.scalar(kind, value)
+                let text = value.as_str().or(value.as_number().map(Number::as_str));
+                self.scalar(kind, text.unwrap_or(""), value.as_str().is_some())
             }
             _ => self.readable(id, value),
         }
@@ -128,23 +143,20 @@ impl Encoder<'_> {
         }
     }
 
-    /// `value` has the JSON type of `kind`.
-    fn scalar(&mut self, kind: &Kind, value: &Json) -> Result<()> {
-        let text = value.as_str().or(value.as_number().map(Number::as_str)).unwrap_or("");
+    /// `text` is a string or number of the JSON type of `kind`.
+    fn scalar(&mut self, kind: &Kind, text: &str, is_string: bool) -> Result<()> {
         self.size.add(text.len())?;
         let invalid =
             || DataError::new(format!("{} is not a valid {}", excerpt(text), kind.name()));
-        let may_be_infinite = value.as_str().is_some();
         match kind {
-            Kind::Boolean => self.out.extend(value.as_bool().map(u8::from)),
             Kind::Int => put_long(&mut self.out, integer::<i32>(text).ok_or_else(invalid)?.into()),
             Kind::Long => put_long(&mut self.out, integer(text).ok_or_else(invalid)?),
             Kind::Float => {
-                let number = text.parse().ok().filter(|it: &f32| may_be_infinite || it.is_finite());
+                let number = text.parse().ok().filter(|it: &f32| is_string || it.is_finite());
                 self.out.extend(number.ok_or_else(invalid)?.to_le_bytes());
             }
             Kind::Double => {
-                let number = text.parse().ok().filter(|it: &f64| may_be_infinite || it.is_finite());
+                let number = text.parse().ok().filter(|it: &f64| is_string || it.is_finite());
                 self.out.extend(number.ok_or_else(invalid)?.to_le_bytes());
             }
             Kind::String => self.bytes(text.as_bytes()),
@@ -180,23 +192,36 @@ impl Encoder<'_> {
     }
 
     fn record(&mut self, fields: &Fields, members: &Object, depth: usize) -> Result<()> {
-        let was_in_default = self.is_in_default;
         self.size.add(members.keys().map(String::len).sum())?;
-        if !was_in_default && let Some(name) = members.keys().find(|it| !fields.contains_key(*it)) {
+        if members.keys().eq(fields.keys()) {
+            let mut pairs = fields.iter().zip(members.values());
+            return pairs
+                .try_for_each(|((name, it), value)| self.field(name, it, Some(value), depth));
+        }
+        if !self.is_in_default
+            && let Some(name) = members.keys().find(|it| !fields.contains_key(*it))
+        {
             return Err(DataError::new(format!("the schema has no field {}", excerpt(name))));
         }
-        for (name, field) in fields {
-            self.size.add(name.len())?;
-            let given = members.get(name);
-            let Some(value) = given.or(field.default.as_ref()) else {
-                return Err(DataError::new("the field is missing and has no default").within(name));
-            };
-            self.is_in_default |= given.is_none();
-            let result = self.value(field.type_id, value, depth + 1);
-            self.is_in_default = was_in_default;
-            result.map_err(|error| error.within(name))?;
-        }
-        Ok(())
+        fields.iter().try_for_each(|(name, it)| self.field(name, it, members.get(name), depth))
+    }
+
+    fn field(
+        &mut self,
+        name: &str,
+        field: &Field,
+        given: Option<&Json>,
+        depth: usize,
+    ) -> Result<()> {
+        self.size.add(name.len())?;
+        let Some(value) = given.or(field.default.as_ref()) else {
+            return Err(DataError::new("the field is missing and has no default").within(name));
+        };
+        let was_in_default = self.is_in_default;
+        self.is_in_default |= given.is_none();
+        let result = self.value(field.type_id, value, depth + 1);
+        self.is_in_default = was_in_default;
+        result.map_err(|error| error.within(name))
     }
 
     fn union(&mut self, branches: &[TypeId], value: &Json, depth: usize) -> Result<()> {

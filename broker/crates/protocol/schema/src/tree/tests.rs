@@ -1,3 +1,7 @@
+use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+
 use super::{FloatStyle, Json};
 use crate::limits::JSON_DEPTH_MAX;
 
@@ -76,4 +80,63 @@ fn names_commas_in_numbers() {
     for text in ["19,99", r#"{"a":1,234.5}"#] {
         assert!(Json::parse(text).unwrap_err().to_string().contains("cannot contain a comma"));
     }
+}
+
+/// A document with whitespace, escapes, repeated members and unusual numbers.
+fn awkward(random: &mut SmallRng, depth: usize) -> String {
+    const NAMES: [&str; 7] = ["a", r"\u0061", "b", "value", "é", r"\/", ""];
+    const SCALARS: &str =
+        r#"null|true|-0|1.50|1E+400|"a b"|"null"|"\u001f\/\"\\"|"\ud83d\ude00\t""#;
+    let space = |random: &mut SmallRng| *["", "", "", " ", "\n\t"].choose(random).unwrap();
+    let (kind, count) = (random.random_range(0..3), random.random_range(0..4));
+    let value = if kind == 0 || depth == 0 {
+        SCALARS.split('|').nth(random.random_range(0..9)).unwrap().to_owned()
+    } else if kind == 1 {
+        let items: Vec<_> = (0..count).map(|_| awkward(random, depth - 1)).collect();
+        format!("[{}{}]", items.join(","), space(random))
+    } else {
+        let member = |_| {
+            let (before, name) = (space(random), NAMES.choose(random).unwrap());
+            format!("{before}\"{name}\"{}:{}", space(random), awkward(random, depth - 1))
+        };
+        format!("{{{}}}", (0..count).map(member).collect::<Vec<_>>().join(","))
+    };
+    format!("{}{value}{}", space(random), space(random))
+}
+
+#[test]
+fn compacts_text_like_printing_its_tree() {
+    let mut random = SmallRng::seed_from_u64(1);
+    for round in 0..5000 {
+        let mut text = awkward(&mut random, 4).into_bytes();
+        if round % 4 == 0 {
+            text.remove(random.random_range(0..text.len()));
+        }
+        let (mut out, shown) = (b"[".to_vec(), String::from_utf8_lossy(&text));
+        let expected = Json::from_slice(&text).map(|it| it.to_string());
+        assert_eq!(Json::compact(&text, &mut out).err(), expected.clone().err(), "{shown}");
+        assert_eq!(out, format!("[{}", expected.unwrap_or_default()).as_bytes(), "{shown}");
+    }
+}
+
+#[test]
+fn embeds_only_named_members_at_depth() {
+    let mut random = SmallRng::seed_from_u64(2);
+    for _ in 0..1000 {
+        let value = awkward(&mut random, 4);
+        let text = format!(r#"{{"value":1,"a":{{"value":{value},"b":{{"value":2}}}}}}"#);
+        let envelope = Json::from_envelope(text.as_bytes(), 9, (2, &["value"])).unwrap();
+        let value = Some(Json::parse(&value).unwrap()).filter(|it| !it.is_null());
+        let value = Json::from(value.map(|it| it.to_string()));
+        let expected = format!(r#"{{"value":1,"a":{{"value":{value},"b":{{"value":2}}}}}}"#);
+        assert_eq!(envelope.to_string(), expected);
+    }
+}
+
+#[test]
+fn collapses_repeated_members_of_large_objects() {
+    let members = |last| (1..100).map(|it| format!(r#","{it}":{last}"#)).collect::<String>();
+    let (text, mut out) = (format!(r#"{{"0":0{}{}}}"#, members(1), members(2)), Vec::new());
+    Json::compact(text.as_bytes(), &mut out).unwrap();
+    assert_eq!(out, format!(r#"{{"0":0{}}}"#, members(2)).as_bytes());
 }

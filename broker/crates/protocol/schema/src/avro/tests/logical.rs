@@ -3,7 +3,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::{parse, quoted, record};
 use crate::LogicalTypes::{Raw, Readable};
-use crate::{DataError, DataErrorKind, DecimalBytes, Json, Policy, Schema};
+use crate::{DataError, DataErrorKind, DecimalBytes, Json, JsonForm, LogicalTypes, Policy, Schema};
 
 fn decimal(precision: usize) -> String {
     format!("{{'type':'bytes','logicalType':'decimal','precision':{precision},'scale':2}}")
@@ -21,6 +21,12 @@ fn typed(schema: &Schema, text: &str) -> Result<Vec<u8>, DataError> {
     schema.encode_as(&input(text), None, DecimalBytes::Typed)
 }
 
+fn decoded(schema: &Schema, payload: &[u8], form: LogicalTypes) -> String {
+    let mut text = Vec::new();
+    schema.decode_to(payload, JsonForm::Encodable(form), &mut text).unwrap();
+    String::from_utf8(text).unwrap()
+}
+
 #[test]
 fn converts_decimals_exactly() {
     let fixed = parse(&decimal(38).replace("'bytes'", "'fixed','name':'F','size':16")).unwrap();
@@ -29,7 +35,7 @@ fn converts_decimals_exactly() {
         let (sign, size) = (if unscaled < 0 { "-" } else { "" }, unscaled.abs());
         let text = format!("{sign}{}.{:02}", size / 100, size % 100);
         assert_eq!(typed(&fixed, &text).unwrap(), unscaled.to_be_bytes());
-        assert_eq!(fixed.decode_as(&unscaled.to_be_bytes(), Readable).unwrap().to_string(), text);
+        assert_eq!(decoded(&fixed, &unscaled.to_be_bytes(), Readable), text);
     }
     let schema = parse(&decimal(6)).unwrap();
     for text in ["19.99", "19.9900", "1999e-2", r"'\u0007Ï'"] {
@@ -128,14 +134,14 @@ fn encodes_own_output_again() {
         payload.extend((0..size).map(|_| BYTES[random.random_range(0..BYTES.len())]));
         for schema in &schemas {
             let again = |form, rule| {
-                let text = format!("{:#}", schema.decode_as(&payload, form).unwrap());
+                let text = decoded(schema, &payload, form);
                 let value = Json::from_input(text.as_bytes()).unwrap();
                 schema.encode_as(&value, None, rule).expect(&text)
             };
             assert_eq!(again(Raw, DecimalBytes::Typed), payload);
             assert_eq!(again(Raw, DecimalBytes::Encoded), payload);
             // A number loses the padding of its bytes.
-            let read = |payload: &[u8]| schema.decode_as(payload, Readable);
+            let read = |payload: &[u8]| decoded(schema, payload, Readable);
             assert_eq!(read(&again(Readable, DecimalBytes::Typed)), read(&payload));
         }
     }
@@ -182,13 +188,13 @@ fn converts_dates_and_times_exactly() {
         let schema = parse(&format!("{{'type':'{kind}','logicalType':'{name}'}}")).unwrap();
         let payload = schema.encode(&text.into(), None).unwrap();
         assert_eq!(schema.decode(&payload), Ok(number.into()));
-        assert_eq!(schema.decode_as(&payload, Readable).unwrap(), text.into());
+        assert_eq!(decoded(&schema, &payload, Readable), format!("{text:?}"));
         assert!(schema.encode(&invalid.into(), None).is_err(), "{invalid}");
     }
     let schema = parse("{'type':'long','logicalType':'timestamp-millis'}").unwrap();
     assert_eq!(typed(&schema, "'1970-01-01T02:00:00+02:00'"), Ok(vec![0]));
     let payload = schema.encode(&i64::MIN.into(), None).unwrap();
-    assert_eq!(schema.decode_as(&payload, Readable).unwrap(), i64::MIN.into());
+    assert_eq!(decoded(&schema, &payload, Readable), i64::MIN.to_string());
 }
 
 #[test]
@@ -224,7 +230,7 @@ fn tells_union_tags_from_map_keys() {
     }
     assert_eq!(typed(&union("int"), "{'bytes':1}").unwrap(), b"\x02\x02\x0abytes\x02\0");
     assert_eq!(typed(&union("int"), "{'bytes':0.01}").unwrap(), [0, 2, 1]);
-    let output = union("double").decode_as(&[0, 2, 1], Readable).unwrap().to_string();
+    let output = decoded(&union("double"), &[0, 2, 1], Readable);
     assert_eq!(typed(&union("double"), &output).unwrap(), [0, 2, 1]);
 }
 

@@ -1,6 +1,9 @@
+use rand::rngs::SmallRng;
+use rand::{RngExt, SeedableRng};
+
 use super::{doubling_records, parse, quoted, record};
 use crate::limits::DATA_DEPTH_MAX;
-use crate::{DataError, Json};
+use crate::{DataError, DecimalBytes, Json, JsonForm, LogicalTypes};
 
 fn encode(schema: &str, value: &str) -> Result<Vec<u8>, DataError> {
     parse(schema).unwrap().encode(&Json::parse(&quoted(value)).unwrap(), None)
@@ -113,4 +116,71 @@ fn estimates_expansion_before_decoding() {
     let payload = [0x80, 0x80, 1, 0];
     let actual = schema.decode(&payload).unwrap().retained_bytes();
     assert!((actual..4 * actual).contains(&schema.decoding_bytes(&payload)));
+}
+
+#[test]
+fn decodes_each_form_after_existing_text() {
+    let fields = "{'name':'m','type':{'type':'map','values':['null','string']}},\
+                  {'name':'u','type':{'type':'string','logicalType':'uuid'}},\
+                  {'name':'d','type':{'type':'int','logicalType':'date'}}";
+    let schema = parse(&record("R", fields)).unwrap();
+    // The map has the keys a, b and a.
+    let payload = b"\x06\x02a\0\x02b\0\x02a\x02\x02\x1f\0\x02n\x02";
+    for (form, a, rest) in [
+        (JsonForm::Encodable(LogicalTypes::Raw), r"{'string':'\u001F'}", r"'\u006e','d':1"),
+        (JsonForm::Displayed, r"{'string':'\u001F'}", "'n','d':'1970-01-02'"),
+        (JsonForm::Declared, r"'\u001F'", "'n','d':'1970-01-02'"),
+    ] {
+        let mut out = b"1,".to_vec();
+        assert!(schema.decode_to(&payload[..payload.len() - 1], form, &mut out).is_err());
+        schema.decode_to(payload, form, &mut out).unwrap();
+        let expected = quoted(&format!("1,{{'m':{{'a':{a},'b':null}},'u':{rest}}}"));
+        assert_eq!(String::from_utf8(out).unwrap(), expected);
+    }
+}
+
+#[test]
+fn encodes_text_like_its_tree() {
+    let item = record("I", "{'name':'x','type':'float','default':1}");
+    let items = format!("{{'type':'array','items':{item}}}");
+    let many = format!("[{}{{}}]", "{'x':2},".repeat(70));
+    let fields = [
+        ("'long'", ["1", "-7.0", "1e400"]),
+        ("'string','default':'d'", ["'é'", r"'\u0041\n'", "1"]),
+        ("['null','int'],'default':null", ["null", "{'int':2}", "'x'"]),
+        ("{'type':'int','logicalType':'date'}", ["'2026-01-01'", "5", "20260101"]),
+        ("{'type':'string','logicalType':'uuid'},'default':''", [r"'\u006e'", r"'\u002e'", "'n'"]),
+        ("{'type':'enum','name':'E','symbols':['A','B']}", ["'A'", "'B'", "'C'"]),
+        (&items, ["[ ]", &many, "[{'x':'NaN'},{'x':1e39}]"]),
+    ];
+    let field = |(at, (kind, _))| format!("{{'name':'f{at}','type':{kind}}}");
+    let declared: Vec<_> = fields.into_iter().enumerate().map(field).collect();
+    let schema = parse(&record("R", &declared.join(","))).unwrap();
+    let (mut random, mut valid) = (SmallRng::seed_from_u64(1), 0);
+    for _ in 0..1000 {
+        let mut members = Vec::new();
+        for (at, (_, values)) in fields.iter().enumerate() {
+            let value = values[random.random_range(0..21_usize) / 10];
+            members.push(format!("'f{at}': {value}"));
+        }
+        let (a, b) = (random.random_range(0..fields.len()), random.random_range(0..fields.len()));
+        match random.random_range(0..8) {
+            0 => members.swap(a, b),
+            1 | 2 => drop(members.remove(a)),
+            3 => members.insert(a, format!("'f{b}':{}", fields[b].1[1])),
+            4 => members.insert(a, ["'g':1", ""][b % 2].to_owned()),
+            _ => {}
+        }
+        let text =
+            quoted(&format!("{{{}}}{}", members.join(","), if a + b == 0 { "1" } else { "" }));
+        let tree = Json::from_input(text.as_bytes());
+        let expected = tree.map(|it| schema.encode_as(&it, None, DecimalBytes::Typed));
+        valid += usize::from(matches!(expected, Ok(Ok(_))));
+        assert_eq!(
+            schema.encode_text(text.as_bytes(), None, DecimalBytes::Typed),
+            expected,
+            "{text}"
+        );
+    }
+    assert!((300..900).contains(&valid), "{valid}");
 }
