@@ -8,6 +8,8 @@ use crate::ApiError;
 const DEPTH_MAX: usize = 100;
 /// Maximum number of values. A parsed value takes far more memory than its text.
 const VALUES_MAX: usize = 500_000;
+/// Too short for [`VALUES_MAX`] values.
+const SMALL_TEXT_BYTES: usize = 4 << 10;
 
 /// Parses one JSON document within the limits of [`check_json`].
 ///
@@ -22,6 +24,22 @@ pub fn parse_json<'a, T: Deserialize<'a>>(text: &'a [u8]) -> Result<T, ApiError>
     })
 }
 
+/// Like [`check_json`] followed by `parse`, but scans `text` only if it is large or invalid.
+/// `parse` must reject text that is nested more deeply than its argument.
+///
+/// # Errors
+///
+/// Those of [`check_json`], or else that of `parse`.
+pub fn parse_json_with<T>(
+    text: &[u8],
+    parse: impl FnOnce(usize) -> Result<T, ApiError>,
+) -> Result<T, ApiError> {
+    if text.len() > VALUES_MAX {
+        check_json(text)?;
+    }
+    parse(DEPTH_MAX).or_else(|error| check_json(text).and(Err(error)))
+}
+
 /// Bounds the stack and memory that a parser needs for `text`, which may hold several documents.
 /// Does not check the syntax.
 ///
@@ -29,6 +47,11 @@ pub fn parse_json<'a, T: Deserialize<'a>>(text: &'a [u8]) -> Result<T, ApiError>
 ///
 /// 400 if the nesting is too deep, 413 if there are too many values.
 pub fn check_json(text: &[u8]) -> Result<(), ApiError> {
+    // Most records and small bodies pass this count, which the compiler vectorizes.
+    let brackets = || text.iter().map(|it| u32::from(matches!(it, b'[' | b'{'))).sum::<u32>();
+    if text.len() <= SMALL_TEXT_BYTES && brackets() as usize <= DEPTH_MAX {
+        return Ok(());
+    }
     let (mut depth, mut values, mut is_in_string) = (0_usize, 0_usize, false);
     let mut bytes = text.iter();
     while let Some(byte) = bytes.next() {

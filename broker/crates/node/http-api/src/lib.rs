@@ -38,7 +38,7 @@ pub use envelope::{EnvelopePayload, encode_forwarded_response};
 pub use error::ApiError;
 pub use host::{ListenerEvents, UserStore};
 pub use hyper::{HeaderMap, Method, StatusCode, header};
-pub use json::{check_json, parse_json};
+pub use json::{check_json, parse_json, parse_json_with};
 pub use limits::HttpLimits;
 pub use links::BrokerLinks;
 pub use listener::HttpListener;

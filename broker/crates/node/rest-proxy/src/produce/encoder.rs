@@ -58,7 +58,7 @@ impl Encoder {
         let expected = |what| ApiError::new(400, format!("the {part} must be {what}"));
         Ok(Some(match (self.format, &self.schema) {
             (Embedded::Binary, _) => decode_base64(data).ok_or_else(|| expected("base64"))?,
-            (Embedded::Json, _) => data.to_string().into_bytes(),
+            (Embedded::Json, _) => data.to_vec(),
             (Embedded::Text, _) => data.as_str().ok_or_else(|| expected("a string"))?.into(),
             (Embedded::Schema(_), Some(SubjectSchema { id, entry, .. })) => {
                 let payload = ctx.schema(entry)?.encode(data, None).map_err(|error| {
@@ -89,15 +89,19 @@ pub(super) async fn encoding_bytes(
         return 0;
     }
     ctx.cpu.admit(UNKNOWN_BYTES).await;
-    let Some(largest) = records.iter().max_by_key(|it| it.retained_bytes()) else { return 0 };
+    let mut largest = None;
     let mut bytes: usize = 0;
     for schema in schemas {
         ctx.cpu.admit(UNKNOWN_BYTES).await;
         // Encoding reports the error.
         let Ok(parsed) = ctx.schema(&schema.entry) else { continue };
         // Avro's defaults can make a smaller record the most expensive one.
-        let records =
-            if schema.format == Format::Avro { records } else { slice::from_ref(largest) };
+        let records = if schema.format == Format::Avro {
+            records
+        } else {
+            let find = || records.iter().max_by_key(|it| it.retained_bytes());
+            largest.get_or_insert_with(find).map_or(&[][..], slice::from_ref)
+        };
         bytes = records.iter().map(|it| parsed.encoding_bytes(it)).fold(bytes, usize::max);
     }
     bytes

@@ -1,8 +1,8 @@
 //! Typed access to produce requests. They are parsed as [`Json`] instead of through serde, which
 //! would reorder the members and round the numbers of a record.
 
-use barnabas_http_api::{ApiError, check_json};
-use barnabas_schema::Json;
+use barnabas_http_api::{ApiError, parse_json_with};
+use barnabas_schema::{Json, JsonError};
 use base64::Engine;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
@@ -17,9 +17,18 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 pub(super) type Header = (String, Option<Vec<u8>>);
 
 pub(super) fn parse(text: &[u8]) -> Result<Json> {
-    check_json(text)?;
-    Json::from_input(text)
-        .map_err(|error| ApiError::new(400, format!("The request body is not valid JSON: {error}")))
+    parse_envelope(text, (0, &[]))
+}
+
+/// See [`Json::from_envelope`].
+pub(super) fn parse_envelope(text: &[u8], embedded: (usize, &[&str])) -> Result<Json> {
+    parse_json_with(text, |depth_max| {
+        Json::from_envelope(text, depth_max, embedded).map_err(|error| not_json(&error))
+    })
+}
+
+pub(super) fn not_json(error: &JsonError) -> ApiError {
+    ApiError::new(400, format!("The request body is not valid JSON: {error}"))
 }
 
 pub(super) fn decode_base64(value: &Json) -> Option<Vec<u8>> {
@@ -44,7 +53,9 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn get(self, name: &str) -> Option<&'a Json> {
-        self.0.get(name).filter(|value| !value.is_null())
+        // The known names are so few that comparing them is faster than hashing one.
+        let (_, value) = self.0.as_object()?.iter().find(|(it, _)| *it == name)?;
+        Some(value).filter(|value| !value.is_null())
     }
 
     /// Copies members into a small object. An array or object becomes an empty array.

@@ -16,6 +16,8 @@ const BODY: &[&str] =
     &["records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"];
 /// Headers and timestamps are extensions of the Strimzi bridge.
 const RECORD: &[&str] = &["key", "value", "partition", "headers", "timestamp"];
+/// The depth of a record in the body.
+const RECORD_DEPTH: usize = 3;
 
 #[derive(Serialize)]
 struct Response {
@@ -57,7 +59,9 @@ pub(crate) async fn produce(
 ) -> Result<ApiResponse> {
     let format = Embedded::of_body(ctx.request)?;
     let mut writer = Writer::open(ctx, topic).await?;
-    let json = fields::parse(&ctx.request.body)?;
+    let parse: fn(&[u8]) -> _ =
+        if format == Embedded::Json { parse_embedded } else { fields::parse };
+    let json = parse(&ctx.request.body)?;
     let body = Fields::new(&json, BODY)?;
     if body.array("records")?.is_empty() {
         return Err(invalid("'records' must contain at least one record"));
@@ -68,10 +72,10 @@ pub(crate) async fn produce(
         let keys = encoder(ctx, topic, body, format, Part::Key).await?;
         encoder(ctx, topic, body, format, Part::Value).await.map(|values| (keys, values))
     });
-    let ((keys, values), json) = writer.tree.wait_for(encoders, json, fields::parse).await?;
+    let ((keys, values), json) = writer.tree.wait_for(encoders, json, parse).await?;
     let schemas = keys.schema.iter().chain(&values.schema).collect();
     let bytes = encoding_bytes(ctx, schemas, Fields::new(&json, BODY)?.array("records")?).await;
-    let json = writer.tree.reserve_encoding(bytes, json, fields::parse).await?;
+    let json = writer.tree.reserve_encoding(bytes, json, parse).await?;
     let records = Fields::new(&json, BODY)?.array("records")?;
     // One record can hold most of the body, and resolving a schema may have ended the permit.
     ctx.cpu.admit(ctx.request.body.len()).await;
@@ -91,6 +95,11 @@ pub(crate) async fn produce(
     Ok(ApiResponse::json(V2, &response).with_status(status))
 }
 
+/// Parses a body in the JSON format. Keys and values become strings with the text to store.
+fn parse_embedded(body: &[u8]) -> Result<Json> {
+    fields::parse_envelope(body, (RECORD_DEPTH, &["key", "value"]))
+}
+
 async fn encoder(
     ctx: Context<'_>,
     topic: &str,
@@ -107,6 +116,8 @@ async fn encoder(
             schema = Some(Box::pin(selector.resolve_any_strategy(ctx, topic)).await?);
         }
     }
+    // `parse_embedded` has converted JSON to text.
+    let format = if format == Embedded::Json { Embedded::Text } else { format };
     Ok(Encoder { part, format, schema })
 }
 
@@ -125,4 +136,31 @@ fn record(
         headers: fields.headers("key")?,
         timestamp_ms: fields.timestamp_ms()?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn embeds_keys_and_values_but_not_headers() {
+        let body =
+            br#"{"records": [{"key": "\u0061", "value": {"a": 1, "b": 1.0, "a": {"key": 2}}},
+            {"value": null, "headers": [{"key": "h", "value": "AA=="}]}]}"#;
+        let first = r#"{"key":"\"a\"","value":"{\"a\":{\"key\":2},\"b\":1.0}"}"#;
+        let second = r#"{"value":null,"headers":[{"key":"h","value":"AA=="}]}"#;
+        let expected = format!(r#"{{"records":[{first},{second}]}}"#);
+        assert_eq!(parse_embedded(body).unwrap().to_string(), expected);
+    }
+
+    #[test]
+    fn limits_nesting_of_embedded_values() {
+        let parse = |depth: usize| {
+            let value = "[".repeat(depth - RECORD_DEPTH) + &"]".repeat(depth - RECORD_DEPTH);
+            parse_embedded(format!(r#"{{"records":[{{"value":{value}}}]}}"#).as_bytes())
+        };
+        assert!(parse(100).is_ok());
+        let error = parse(101).unwrap_err();
+        assert_eq!(error.message, "The request body is nested deeper than 100 levels.");
+    }
 }

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_http_api::{ApiError, ApiResponse, StatusCode, check_json};
-use barnabas_schema::{Format, Json};
+use barnabas_schema::{Format, Json, write};
+use serde::Serialize;
 use serde::de::IgnoredAny;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::encoder::{Encoder, Part, SubjectSchema, encoding_bytes};
 use super::fields::{self, Fields};
@@ -29,6 +30,36 @@ const SCHEMAS_MAX: usize = 100;
 /// The encoder and size of a record's key and value.
 type Parts = Vec<(Encoder, usize)>;
 
+/// The result for a stored record. Clients see the members in this order.
+#[derive(Serialize)]
+struct Report<'a> {
+    cluster_id: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_code: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<PartReport>,
+    offset: i64,
+    partition_id: i32,
+    timestamp: Option<String>,
+    topic_name: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<PartReport>,
+}
+
+#[derive(Serialize)]
+struct PartReport {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schema_id: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schema_version: Option<i32>,
+    size: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
+    r#type: &'static str,
+}
+
 /// Produces concatenated JSON objects, and responds with one line for each.
 pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
@@ -40,12 +71,13 @@ pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Resu
     let records = writer.tree.reserve_encoding(bytes, records, documents).await?;
     let parts = convert(converter, &mut writer, &records, RECORD).await?;
     drop(records);
-    let mut body = String::new();
+    let mut body = Vec::new();
     for (result, parts) in writer.finish().await?.into_iter().zip(parts) {
-        let result = result.map(|stored| report(cluster, topic, stored, parts));
-        let line = result.map_or_else(|error| json!(error), |it| with(it, "error_code", 200));
-        body.push_str(&line.to_string());
-        body.push_str("\r\n");
+        match result.map(|stored| report(cluster, topic, stored, parts)) {
+            Ok(report) => append(&mut body, &Report { error_code: Some(200), ..report }),
+            Err(error) => append(&mut body, &json!(error)),
+        }
+        body.extend_from_slice(b"\r\n");
     }
     Ok(ApiResponse::ok(JSON, body))
 }
@@ -71,18 +103,24 @@ pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Resul
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
     let parts = convert(converter, &mut writer, entries, ENTRY).await?;
     drop(body);
-    let (mut successes, mut failures) = (Vec::new(), Vec::new());
+    let mut body = br#"{"failures":["#.to_vec();
+    let mut successes = br#"],"successes":["#.to_vec();
     for ((result, parts), id) in writer.finish().await?.into_iter().zip(parts).zip(ids) {
-        match result {
-            Ok(stored) => {
-                successes.push(with(report(cluster, topic, stored, parts), "id", id).to_string());
+        match result.map(|stored| report(cluster, topic, stored, parts)) {
+            Ok(report) => {
+                write::separator(&mut successes);
+                append(&mut successes, &Report { id: Some(id), ..report });
             }
-            Err(error) => failures.push(with(json!(error), "id", id).to_string()),
+            Err(error) => {
+                let mut failure = json!(error);
+                failure["id"] = id.into();
+                write::separator(&mut body);
+                append(&mut body, &failure);
+            }
         }
     }
-    // A tree of all reports would be ten times as large as their text.
-    let (failures, successes) = (failures.join(","), successes.join(","));
-    let body = format!(r#"{{"failures":[{failures}],"successes":[{successes}]}}"#);
+    body.append(&mut successes);
+    body.extend_from_slice(b"]}");
     Ok(ApiResponse::ok(JSON, body).with_status(StatusCode::MULTI_STATUS))
 }
 
@@ -98,9 +136,9 @@ fn entry_id(entry: &Json) -> Option<&str> {
     (is_legal && (1..=ENTRY_ID_BYTES_MAX).contains(&id.len())).then_some(id)
 }
 
-fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
-    object[name] = value.into();
-    object
+fn append(out: &mut Vec<u8>, result: &impl Serialize) {
+    // Results have only strings as keys, and a vector accepts every write.
+    let _ = serde_json::to_writer(out, result);
 }
 
 /// Stops one document past the limit, which the writer then reports.
@@ -114,7 +152,8 @@ fn documents(body: &[u8]) -> Result<Vec<Json>> {
         next.map_err(|error| {
             ApiError::new(400, format!("The request body is not valid JSON: {error}"))
         })?;
-        documents.push(fields::parse(&body[start..stream.byte_offset()])?);
+        let document = Json::from_input(&body[start..stream.byte_offset()]);
+        documents.push(document.map_err(|error| fields::not_json(&error))?);
         start = stream.byte_offset();
     }
     if documents.is_empty() {
@@ -167,24 +206,25 @@ async fn convert<'a>(
     Ok(all)
 }
 
-fn report(cluster: &str, topic: &str, stored: Stored, parts: Parts) -> Value {
-    let mut report = json!({
-        "cluster_id": cluster,
-        "topic_name": topic,
-        "partition_id": stored.partition,
-        "offset": stored.offset,
-        "timestamp": time::rfc3339(stored.timestamp_ms),
-    });
-    for (encoder, size) in parts {
-        let part = &mut report[encoder.part.name()];
-        *part = json!({"type": encoder.format.name(), "size": size});
-        if let Some(SubjectSchema { subject, id, version, .. }) = encoder.schema {
-            part["subject"] = subject.into();
-            part["schema_id"] = id.into();
-            part["schema_version"] = version.into();
-        }
+fn report<'a>(cluster: &'a str, topic: &'a str, stored: Stored, parts: Parts) -> Report<'a> {
+    let (mut key, mut value) = (None, None);
+    for (Encoder { part, format, schema }, size) in parts {
+        let (schema_id, schema_version) = schema.as_ref().map(|it| (it.id, it.version)).unzip();
+        let subject = schema.map(|it| it.subject);
+        let report = PartReport { schema_id, schema_version, size, subject, r#type: format.name() };
+        *(if part == Part::Key { &mut key } else { &mut value }) = Some(report);
     }
-    report
+    Report {
+        cluster_id: cluster,
+        error_code: None,
+        id: None,
+        key,
+        offset: stored.offset,
+        partition_id: stored.partition,
+        timestamp: time::rfc3339(stored.timestamp_ms),
+        topic_name: topic,
+        value,
+    }
 }
 
 /// Encodes the records of a request, resolving each schema once.
@@ -300,6 +340,19 @@ fn selector(fields: Fields<'_>, part: Part, format: Option<Format>) -> Result<Se
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reports_members_sorted_by_name() {
+        let parts = vec![(Encoder { part: Part::Key, format: Embedded::Text, schema: None }, 3)];
+        let stored = Stored { partition: 1, offset: 2, timestamp_ms: 0 };
+        let mut text = Vec::new();
+        append(&mut text, &Report { error_code: Some(200), ..report("c", "t", stored, parts) });
+        let expected = concat!(
+            r#"{"cluster_id":"c","error_code":200,"key":{"size":3,"type":"STRING"},"offset":2,"#,
+            r#""partition_id":1,"timestamp":"1970-01-01T00:00:00Z","topic_name":"t"}"#
+        );
+        assert_eq!(write::into_string(text), expected);
+    }
 
     #[test]
     fn splits_concatenated_documents_without_changing_them() {

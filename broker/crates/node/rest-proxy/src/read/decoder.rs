@@ -8,10 +8,9 @@ use barnabas_client::cluster::Partition;
 use barnabas_http_api::{ApiError, check_json};
 use barnabas_records::{Record, RecordPart};
 use barnabas_registry_api::{Entry, subject};
-use barnabas_schema::Json;
+use barnabas_runtime::cpu::SMALL_TREE_BYTES;
 use barnabas_schema::framing::{self, SchemaId};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD as BASE64;
+use barnabas_schema::{Json, JsonForm, LogicalTypes, Schema, write};
 
 use super::options::ReadOptions;
 use crate::context::Context;
@@ -21,6 +20,10 @@ use crate::format::Embedded;
 
 /// The size of one record as JSON. It must fit in a response that another broker relays.
 const RECORD_BYTES_MAX: usize = 12 << 20;
+/// The usual size of a record's JSON without its key and value.
+const ENVELOPE_BYTES: usize = 128;
+/// JSON of this size cannot need a lease, however many brackets it has.
+const UNLEASED_JSON_BYTES: usize = SMALL_TREE_BYTES / 256;
 const HEADERS_MAX: usize = 10_000;
 const CACHED_SCHEMAS_MAX: usize = 16;
 /// How many other contexts' schemas are tried for one key or value.
@@ -49,60 +52,96 @@ impl<'a> Decoder<'a> {
     }
 
     pub(super) async fn record(&mut self, from: &Partition, record: &Record<'_>) -> Result<String> {
-        let key = self.key(&from.0, record).await?;
-        let value = self.data(&from.0, record, RecordPart::Value).await?;
-        let (topic, index, offset) = (Json::from(from.0.as_str()), from.1, record.offset);
-        let mut details = String::new();
+        let data_bytes: usize = record.key.iter().chain(&record.value).map(|it| it.len()).sum();
+        let mut text = Vec::with_capacity(ENVELOPE_BYTES + data_bytes.min(RECORD_BYTES_MAX));
+        let out = &mut text;
+        out.extend_from_slice(br#"{"topic":"#);
+        write::string(out, &from.0);
+        out.extend_from_slice(br#","key":"#);
+        self.key(&from.0, record, out).await?;
+        out.extend_from_slice(br#","value":"#);
+        self.data(&from.0, record, RecordPart::Value, out).await?;
+        out.extend_from_slice(br#","partition":"#);
+        write::integer(out, from.1.into());
+        out.extend_from_slice(br#","offset":"#);
+        write::integer(out, record.offset);
         if self.options.has_details {
-            details =
-                format!(r#","timestamp":{},"headers":{}"#, record.timestamp, headers(record)?);
+            write_details(out, record)?;
         }
-        let position = format!(r#""partition":{index},"offset":{offset}"#);
-        let text =
-            format!(r#"{{"topic":{topic},"key":{key},"value":{value},{position}{details}}}"#);
+        out.push(b'}');
         check_size(text.len())?;
-        Ok(text)
+        Ok(write::into_string(text))
     }
 
     /// Plain text keys are common beside JSON or Avro values, so they are returned as strings.
-    async fn key(&mut self, topic: &str, record: &Record<'_>) -> Result<String> {
-        let error = match self.data(topic, record, RecordPart::Key).await {
+    async fn key(&mut self, topic: &str, record: &Record<'_>, out: &mut Vec<u8>) -> Result<()> {
+        let header = last_header(record, framing::KEY_HEADER).map(framing::split_header);
+        let unframed = record.key.filter(|key| framing::split(key).is_err());
+        let text = unframed.and_then(|key| str::from_utf8(key).ok());
+        // Spares the usual keys an error message, which takes longer than decoding their value.
+        if let Some(text) = text.filter(|it| it.len() <= UNLEASED_JSON_BYTES) {
+            let (key, format) = (text.as_bytes(), self.options.format);
+            if format == Embedded::Json
+                && check_json(key).is_ok()
+                && Json::compact(key, out).is_ok()
+            {
+                return Ok(());
+            }
+            if format == Embedded::Json || matches!((format, &header), (Embedded::Schema(_), None))
+            {
+                write::string(out, text);
+                return Ok(());
+            }
+        }
+        let start = out.len();
+        let error = match self.data(topic, record, RecordPart::Key, out).await {
             Err(error) if error.error_code == SERIALIZATION_FAILED && error != ambiguous() => error,
             result => return result,
         };
-        let header = last_header(record, framing::KEY_HEADER).map(framing::split_header);
+        out.truncate(start);
         if let (Embedded::Schema(_), Some(Ok((id, _)))) = (self.options.format, header) {
             // Only its schema can show that a header does not belong to the key.
             self.schema(&format!("{topic}-key"), id).await?;
         }
-        let unframed = record.key.filter(|key| framing::split(key).is_err());
-        let text = unframed.and_then(|key| str::from_utf8(key).ok());
-        text.map(|text| Json::from(text).to_string()).ok_or(error)
+        text.map(|text| write::string(out, text)).ok_or(error)
     }
 
-    /// Returns JSON text, so that no tree outlives its lease.
-    async fn data(&mut self, topic: &str, record: &Record<'_>, part: RecordPart) -> Result<String> {
+    /// Appends the JSON of a key or value.
+    async fn data(
+        &mut self,
+        topic: &str,
+        record: &Record<'_>,
+        part: RecordPart,
+        out: &mut Vec<u8>,
+    ) -> Result<()> {
         let (data, header) = match part {
             RecordPart::Key => (record.key, framing::KEY_HEADER),
             RecordPart::Value => (record.value, framing::VALUE_HEADER),
         };
-        let Some(data) = data else { return Ok("null".to_owned()) };
+        let Some(data) = data else {
+            out.extend_from_slice(b"null");
+            return Ok(());
+        };
         check_size(data.len())?;
         self.ctx.cpu.admit(data.len()).await;
+        let start = out.len();
         match self.options.format {
-            Embedded::Binary => to_text(&Json::from(BASE64.encode(data))),
-            Embedded::Text => to_text(&Json::from(str::from_utf8(data).map_err(undecodable)?)),
+            Embedded::Binary => write::base64(out, data),
+            Embedded::Text => write::string(out, str::from_utf8(data).map_err(undecodable)?),
             Embedded::Json => {
                 check_json(data).map_err(|_| undecodable("the JSON is too deep or too large"))?;
-                let _lease = self.ctx.admit_tree(Json::parsing_bytes(data)).await?;
-                let json = Json::from_slice(data);
-                to_text(&json.map_err(|error| undecodable(format!("not JSON: {error}")))?)
+                let mut _lease = None;
+                if data.len() > UNLEASED_JSON_BYTES {
+                    _lease = self.ctx.admit_tree(Json::parsing_bytes(data)).await?;
+                }
+                Json::compact(data, out).map_err(|it| undecodable(format!("not JSON: {it}")))?;
             }
             Embedded::Schema(_) => {
                 let subject = [topic, part.name()].join("-");
-                self.decode(&subject, last_header(record, header), data).await
+                out.append(&mut self.decode(&subject, last_header(record, header), data).await?);
             }
         }
+        check_size(out.len() - start)
     }
 
     /// Tries every schema that the record may refer to. Those that fit must agree.
@@ -111,7 +150,7 @@ impl<'a> Decoder<'a> {
         subject: &str,
         header: Option<&[u8]>,
         data: &[u8],
-    ) -> Result<String> {
+    ) -> Result<Vec<u8>> {
         let (registry, mut found) = (self.ctx.registry()?, None);
         // A stream processor may have copied the header from its input, so the prefix counts too.
         for header in header.map(Some).into_iter().chain([None]) {
@@ -224,14 +263,25 @@ impl<'a> Decoder<'a> {
         Ok(names)
     }
 
-    async fn decode_with(&mut self, subject: &str, id: SchemaId, payload: &[u8]) -> Result<String> {
+    async fn decode_with(
+        &mut self,
+        subject: &str,
+        id: SchemaId,
+        payload: &[u8],
+    ) -> Result<Vec<u8>> {
         let entry = self.schema(subject, id).await?;
         // A schema can make even a small record expensive to measure.
         self.ctx.cpu.admit(UNKNOWN_BYTES).await;
-        let bytes = self.ctx.schema(&entry)?.decoding_bytes(payload);
+        let bytes = {
+            let schema = self.ctx.schema(&entry)?;
+            let bytes = schema.decoding_bytes(payload);
+            if bytes <= SMALL_TREE_BYTES {
+                return to_text(&schema, payload);
+            }
+            bytes
+        };
         let _lease = self.ctx.admit_tree(bytes).await?;
-        let schema = self.ctx.schema(&entry)?;
-        to_text(&schema.decode(payload).map_err(undecodable)?)
+        to_text(&*self.ctx.schema(&entry)?, payload)
     }
 
     async fn schema(&mut self, subject: &str, id: SchemaId) -> Result<Arc<Entry>> {
@@ -271,7 +321,7 @@ fn may_differ(a: &Entry, b: &Entry) -> bool {
 }
 
 /// Combines two attempts to decode the same data. No further attempt can fix the outer error.
-fn agree(earlier: Option<Result<String>>, next: Result<String>) -> Result<Result<String>> {
+fn agree(earlier: Option<Result<Vec<u8>>>, next: Result<Vec<u8>>) -> Result<Result<Vec<u8>>> {
     match (earlier, next) {
         (_, Err(error)) if error.status().is_server_error() => Err(error),
         (Some(Ok(earlier)), Ok(next)) if earlier != next => Err(ambiguous()),
@@ -279,8 +329,10 @@ fn agree(earlier: Option<Result<String>>, next: Result<String>) -> Result<Result
     }
 }
 
-fn to_text(json: &Json) -> Result<String> {
-    let text = format!("{json:#}");
+fn to_text(schema: &Schema, payload: &[u8]) -> Result<Vec<u8>> {
+    let mut text = Vec::with_capacity(RECORD_BYTES_MAX.min(3 * payload.len()));
+    let form = JsonForm::Encodable(LogicalTypes::Raw);
+    schema.decode_to(payload, form, &mut text).map_err(undecodable)?;
     check_size(text.len())?;
     Ok(text)
 }
@@ -296,14 +348,24 @@ fn check_size(bytes: usize) -> Result<()> {
     Ok(())
 }
 
-fn headers(record: &Record<'_>) -> Result<Json> {
+fn write_details(out: &mut Vec<u8>, record: &Record<'_>) -> Result<()> {
     if record.headers().nth(HEADERS_MAX).is_some() {
         return Err(unreadable(format!("the record has more than {HEADERS_MAX} headers")));
     }
-    let headers = record.headers().map(|header| {
-        let key = String::from_utf8_lossy(header.key).into_owned();
-        let value = header.value.map(|value| BASE64.encode(value));
-        Json::object([("key", key.into()), ("value", value.into())])
-    });
-    Ok(Json::Array(headers.collect()))
+    out.extend_from_slice(br#","timestamp":"#);
+    write::integer(out, record.timestamp);
+    out.extend_from_slice(br#","headers":["#);
+    for header in record.headers() {
+        write::separator(out);
+        out.extend_from_slice(br#"{"key":"#);
+        write::string(out, &String::from_utf8_lossy(header.key));
+        out.extend_from_slice(br#","value":"#);
+        match header.value {
+            Some(value) => write::base64(out, value),
+            None => out.extend_from_slice(b"null"),
+        }
+        out.push(b'}');
+    }
+    out.push(b']');
+    Ok(())
 }
