@@ -1,14 +1,14 @@
 //! The JSON Lines record format, written by `consume` and read by `produce`.
 
+mod print;
 mod raw;
 
 use std::collections::BTreeMap;
 
-use barnabas_records::Record;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde_json::{Map, Value, json};
 
+pub(crate) use self::print::{Decoded, write_record};
 use self::raw::Raw;
 
 /// Suffix of the member name for data that is not UTF-8.
@@ -97,9 +97,9 @@ impl<'a> Envelope<'a> {
         })?;
         let all = object.members().ok_or_else(|| format!("{OBJECT}\n{WHOLE_LINES}"))?;
         let mut ignored = None;
-        let mut names = RECORD_MEMBERS.to_vec();
-        names.extend(encodes[0].then_some("keySchemaId"));
-        names.extend(encodes[1].then_some("valueSchemaId"));
+        let ids = [encodes[0].then_some("keySchemaId"), encodes[1].then_some("valueSchemaId")];
+        let mut names = Vec::with_capacity(RECORD_MEMBERS.len() + ids.len());
+        names.extend(RECORD_MEMBERS.iter().copied().chain(ids.into_iter().flatten()));
         let members = collect_members(all, &names, &mut ignored).map_err(|reason| {
             let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
             let hint = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
@@ -177,7 +177,15 @@ fn has_member(members: &Members<'_>, name: &str) -> bool {
 }
 
 fn non_null_member<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
-    members.get(name).copied().filter(|value| !value.is_null())
+    non_null_variant(members, name, "")
+}
+
+/// The member whose name is `name` and then `suffix`.
+fn non_null_variant<'a>(members: &Members<'a>, name: &str, suffix: &str) -> Option<Raw<'a>> {
+    let is_wanted = |it: &str| {
+        it.len() == name.len() + suffix.len() && it.starts_with(name) && it.ends_with(suffix)
+    };
+    members.iter().find(|(it, _)| is_wanted(it)).map(|(_, it)| *it).filter(|it| !it.is_null())
 }
 
 /// Reads a list of headers, or an object as kafkactl writes it. Keeps order and duplicates.
@@ -207,10 +215,10 @@ fn name_and_value(members: &Members<'_>, ignored: &mut Option<String>) -> Result
 
 /// The JSON text of the member `name`. Null with a schema id is a decoded null, not a tombstone.
 fn json_text(members: &Members<'_>, name: &str) -> Result<Option<Vec<u8>>, String> {
-    if non_null_member(members, &format!("{name}{BASE64}")).is_some() {
+    if non_null_variant(members, name, BASE64).is_some() {
         return Err(format!("{name}{BASE64} cannot be encoded with a schema: put JSON in {name}"));
     }
-    let has_id = non_null_member(members, &format!("{name}SchemaId")).is_some();
+    let has_id = non_null_variant(members, name, "SchemaId").is_some();
     Ok(members.get(name).filter(|it| has_id || !it.is_null()).map(|it| it.text().into()))
 }
 
@@ -220,53 +228,25 @@ fn bytes(
     name: &str,
     ignored: &mut Option<String>,
 ) -> Result<Option<Vec<u8>>, String> {
-    let encoded = format!("{name}{BASE64}");
     let plain = non_null_member(members, name);
-    if let Some(value) = non_null_member(members, &encoded) {
+    if let Some(value) = non_null_variant(members, name, BASE64) {
         let text = value.string().and_then(Result::ok);
         if let Some(text) = text {
             if plain.is_some() && ignored.is_none() {
-                *ignored = Some(format!("{name}, which is overridden by {encoded}"));
+                *ignored = Some(format!("{name}, which is overridden by {name}{BASE64}"));
             }
-            return STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"));
+            let data = STANDARD.decode(&*text);
+            return data.map(Some).map_err(|error| format!("{name}{BASE64}: {error}"));
         }
         if plain.is_none() {
-            return Err(format!("{encoded}: expected a string"));
+            return Err(format!("{name}{BASE64}: expected a string"));
         }
-        ignored.get_or_insert_with(|| format!("{encoded}, which is not a string"));
+        ignored.get_or_insert_with(|| format!("{name}{BASE64}, which is not a string"));
     }
     let Some(value) = plain else { return Ok(None) };
-    let text = value.string().unwrap_or_else(|| Ok(value.compact()));
+    let Some(text) = value.string() else { return Ok(Some(value.compact())) };
     let text = text.map_err(|_| format!("{name}: a \\u escape is an unpaired surrogate"))?;
-    Ok(Some(text.into_bytes()))
-}
-
-/// Converts a record to JSON, including its topic, partition and offset.
-pub(crate) fn to_json(topic: &str, partition: i32, record: &Record<'_>) -> Value {
-    let mut members = Map::new();
-    members.insert("topic".to_owned(), json!(topic));
-    members.insert("partition".to_owned(), json!(partition));
-    members.insert("offset".to_owned(), json!(record.offset));
-    members.insert("timestamp".to_owned(), json!(record.timestamp));
-    put(&mut members, "key", record.key);
-    put(&mut members, "value", record.value);
-    let header = |header: barnabas_records::RecordHeader<'_>| {
-        let mut members = Map::new();
-        put(&mut members, "name", Some(header.key));
-        put(&mut members, "value", header.value);
-        Value::Object(members)
-    };
-    members.insert("headers".to_owned(), record.headers().map(header).collect());
-    Value::Object(members)
-}
-
-fn put(members: &mut Map<String, Value>, name: &str, bytes: Option<&[u8]>) {
-    let (name, value) = match bytes.map(std::str::from_utf8) {
-        None => (name.to_owned(), Value::Null),
-        Some(Ok(text)) => (name.to_owned(), json!(text)),
-        Some(Err(_)) => (format!("{name}{BASE64}"), json!(bytes.map(|it| STANDARD.encode(it)))),
-    };
-    members.insert(name, value);
+    Ok(Some(text.into_owned().into_bytes()))
 }
 
 #[cfg(test)]
@@ -290,8 +270,9 @@ mod tests {
             let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
             let payload = batch.payload();
             let record = batch.records(&payload).next().unwrap().unwrap();
-            let line = to_json("t", 3, &record).to_string();
-            assert!(!line.contains('\n'));
+            let mut line = Vec::new();
+            write_record(&mut line, "t", 3, &record, [None; 2]);
+            assert!(!line.contains(&b'\n'));
             let entry = Entry {
                 key: Some(b"\x00\xfe".to_vec()),
                 value: value.map(<[u8]>::to_vec),
@@ -300,7 +281,7 @@ mod tests {
             };
             let expected =
                 Envelope { entry, timestamp: Some("7"), partition: Some("3"), ignored: None };
-            assert_eq!(Envelope::parse(line.as_bytes(), [false; 2]), Ok(expected));
+            assert_eq!(Envelope::parse(&line, [false; 2]), Ok(expected));
         }
     }
 

@@ -48,6 +48,15 @@ pub(crate) fn printable_json(json: &str) -> String {
     shown
 }
 
+/// Applies [`printable_json`] to compact JSON, which has no raw characters below U+0020.
+pub(crate) fn make_printable(json: &mut Vec<u8>) {
+    // The first bytes of the other dangerous characters. Without an early exit, this vectorizes.
+    let is_lead = |byte: u8| (byte == 0x7f) | (byte == 0xc2) | (byte == 0xd8) | (byte == 0xe2);
+    if json.iter().fold(false, |found, byte| found | is_lead(*byte)) {
+        *json = printable_json(&String::from_utf8_lossy(json)).into_bytes();
+    }
+}
+
 /// Decodes an escape sequence in a flag value. `rest` starts after the backslash.
 pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
     match rest.next() {
@@ -161,6 +170,15 @@ mod tests {
         let shown = printable_json(&format!("{value:#}\n"));
         assert!(shown.contains("\\u009b2J\\u007f\\u202eé\\n"), "{shown}");
         assert_eq!(serde_json::from_str::<serde_json::Value>(&shown).unwrap(), value);
+    }
+
+    #[test]
+    fn finds_every_dangerous_character_in_compact_json() {
+        for character in (' '..='\u{ffff}').filter(|it| is_dangerous(*it)) {
+            let mut json = format!("\"{character}\"").into_bytes();
+            make_printable(&mut json);
+            assert_eq!(json, format!("\"\\u{:04x}\"", u32::from(character)).as_bytes());
+        }
     }
 
     #[test]

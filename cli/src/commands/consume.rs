@@ -33,6 +33,9 @@ use crate::error::{Error, Result};
 use crate::output::{Format, Report};
 use crate::text::print_note;
 
+/// The capacity of a pipe on Linux.
+const OUTPUT_BUFFER_BYTES: usize = 64 << 10;
+
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
     /// Topics to consume from.
@@ -102,12 +105,13 @@ pub(crate) async fn run(
         (None, Format::Table | Format::Name) => RecordFormat::Template(Template::value()),
     };
     let printer = Printer {
-        out: Box::new(io::BufWriter::new(io::stdout().lock())),
+        out: Box::new(io::BufWriter::with_capacity(OUTPUT_BUFFER_BYTES, io::stdout().lock())),
         pipe: if consume.group.is_some() { Pipe::of(io::stdout())? } else { None },
         is_terminal: io::stdout().is_terminal(),
         form,
         filter: consume.filter.clone(),
         remaining: consume.max,
+        text: Vec::new(),
     };
     let mut decoder = Decoder::new(&consume.decoding, registry, printer)?;
     let group = consume.group.as_deref().map(|name| Group { name, commits: true });

@@ -1,6 +1,9 @@
 //! Splits JSON into raw source slices. A parsed `Value` would round numbers, sort members and drop
 //! duplicates.
 
+use std::borrow::Cow;
+
+use barnabas_schema::Json;
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 
@@ -9,6 +12,8 @@ const WHITESPACE: [char; 4] = [' ', '\t', '\r', '\n'];
 /// One valid JSON value, without surrounding whitespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Raw<'a>(&'a str);
+
+pub(super) struct UnpairedSurrogate;
 
 impl<'a> Raw<'a> {
     pub(super) fn parse(text: &'a str) -> serde_json::Result<Self> {
@@ -25,8 +30,15 @@ impl<'a> Raw<'a> {
     }
 
     /// The content of a string; `None` for other types. An unpaired surrogate is an error.
-    pub(super) fn string(self) -> Option<serde_json::Result<String>> {
-        self.0.starts_with('"').then(|| serde_json::from_str(self.0))
+    pub(super) fn string(self) -> Option<Result<Cow<'a, str>, UnpairedSurrogate>> {
+        let content = self.0.strip_prefix('"')?.strip_suffix('"')?;
+        if !content.contains('\\') {
+            return Some(Ok(content.into()));
+        }
+        let Ok(Json::String(text)) = Json::parse(self.0) else {
+            return Some(Err(UnpairedSurrogate));
+        };
+        Some(Ok(text.into()))
     }
 
     /// The items of an array; `None` for other types.
@@ -41,15 +53,14 @@ impl<'a> Raw<'a> {
     }
 
     /// The text without whitespace between tokens.
-    pub(super) fn compact(self) -> String {
+    pub(super) fn compact(self) -> Vec<u8> {
         let (mut is_in_string, mut is_escaped) = (false, false);
-        let mut text = self.0.to_owned();
-        text.retain(|character| {
-            if character == '"' && !is_escaped {
-                is_in_string = !is_in_string;
-            }
-            is_escaped = character == '\\' && !is_escaped;
-            is_in_string || !WHITESPACE.contains(&character)
+        let mut text = self.0.as_bytes().to_vec();
+        text.retain(|byte| {
+            is_in_string ^= *byte == b'"' && !is_escaped;
+            is_escaped = *byte == b'\\' && !is_escaped;
+            // Outside strings, valid JSON has no other bytes up to the space.
+            is_in_string || *byte > b' '
         });
         text
     }
@@ -89,6 +100,6 @@ mod tests {
     #[test]
     fn compact_preserves_strings() {
         let raw = Raw::parse(r#"{ "a b" : "c \" d \\" , "e" : [ 1.0 ] }"#).unwrap();
-        assert_eq!(raw.compact(), r#"{"a b":"c \" d \\","e":[1.0]}"#);
+        assert_eq!(raw.compact(), br#"{"a b":"c \" d \\","e":[1.0]}"#);
     }
 }

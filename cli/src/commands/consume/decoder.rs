@@ -1,6 +1,7 @@
 //! Decodes records with the schemas that their ids name, or with a local one.
 
 use std::io;
+use std::mem;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 
@@ -8,12 +9,13 @@ use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 use barnabas_registry_client::RegistryClient;
 use barnabas_schema::framing::{self, SchemaId};
-use barnabas_schema::{LogicalTypes, Schema};
+use barnabas_schema::{JsonForm, LogicalTypes, Schema};
 use clap::{ArgGroup, Args, ValueEnum};
 
-use super::printer::{Decoded, Printer};
+use super::printer::Printer;
 use super::proto;
 use super::reader::Output;
+use crate::envelope::Decoded;
 use crate::error::{Error, Result};
 use crate::registry::{Part, SchemaCache};
 use crate::text::{print_note, records};
@@ -80,6 +82,8 @@ pub(super) struct Decoder<'a> {
     local: Option<Schema>,
     stop: Option<Stop>,
     undecodable: u64,
+    /// The buffers for the JSON of [`PARTS`].
+    texts: [Vec<u8>; 2],
 }
 
 enum Stop {
@@ -91,7 +95,8 @@ enum Stop {
 /// The result for a key or value.
 enum Outcome {
     Unchanged,
-    Decoded(Decoded),
+    /// Has the schema id, unless the schema is local.
+    Decoded(Option<SchemaId>),
     /// The schema is not cached yet.
     Unknown,
 }
@@ -119,7 +124,8 @@ impl<'a> Decoder<'a> {
             proto::check_message(schema, arguments.message.as_deref())?;
             proto::check_message(schema, arguments.key_message.as_deref())?;
         }
-        Ok(Self { arguments, printer, cache, local, stop: None, undecodable: 0 })
+        let texts = Default::default();
+        Ok(Self { arguments, printer, cache, local, stop: None, undecodable: 0, texts })
     }
 
     pub(super) fn summarize(&self) {
@@ -143,6 +149,7 @@ impl<'a> Decoder<'a> {
         topic: &str,
         part: Part,
         record: &Record<'_>,
+        out: &mut Vec<u8>,
     ) -> std::result::Result<Outcome, String> {
         let flags = self.arguments;
         let message = if part == Part::Key { &flags.key_message } else { &flags.message };
@@ -151,7 +158,8 @@ impl<'a> Decoder<'a> {
             && (part == Part::Value || message.is_some())
         {
             let json = proto::decode(schema, message.as_deref(), header(record, part), data)?;
-            return Ok(Outcome::Decoded(Decoded { id: None, json }));
+            json.write(out, true);
+            return Ok(Outcome::Decoded(None));
         }
         let Some(cache) = self.cache.as_ref().filter(|_| flags.uses_registry(part)) else {
             return Ok(Outcome::Unchanged);
@@ -165,10 +173,12 @@ impl<'a> Decoder<'a> {
             let reason = match cache.get(&part.subject(topic), id) {
                 None => return Ok(Outcome::Unknown),
                 Some(Err(reason)) => reason.clone(),
-                Some(Ok(schema)) => match schema.decode_as(&payload, form) {
-                    Ok(json) => return Ok(Outcome::Decoded(Decoded { id: Some(id), json })),
-                    Err(error) => format!("schema {id}: {error}"),
-                },
+                Some(Ok(schema)) => {
+                    match schema.decode_to(&payload, JsonForm::Encodable(form), out) {
+                        Ok(()) => return Ok(Outcome::Decoded(Some(id))),
+                        Err(error) => format!("schema {id}: {error}"),
+                    }
+                }
             };
             failure.get_or_insert(reason);
         }
@@ -212,11 +222,12 @@ impl Sink for Decoder<'_> {
         if !self.printer.filter.matches_headers(record) {
             return Ok(ControlFlow::Continue(()));
         }
-        let (mut decoded, mut failure) = (Vec::new(), None);
-        for part in PARTS {
-            match self.decode(topic, part, record) {
+        let (mut texts, mut decoded, mut failure) = (mem::take(&mut self.texts), [None; 2], None);
+        for ((part, json), decoded) in PARTS.into_iter().zip(&mut texts).zip(&mut decoded) {
+            json.clear();
+            match self.decode(topic, part, record, json) {
                 Ok(Outcome::Unchanged) => {}
-                Ok(Outcome::Decoded(it)) => decoded.push((part, it)),
+                Ok(Outcome::Decoded(id)) => *decoded = Some(Decoded { id, json }),
                 Ok(Outcome::Unknown) => {
                     self.stop = Some(Stop::Lookup(self.schemas(topic, record)));
                     return Ok(ControlFlow::Break(()));
@@ -242,7 +253,9 @@ impl Sink for Decoder<'_> {
                 return Ok(ControlFlow::Continue(()));
             }
         }
-        self.printer.print(topic, partition, record, &decoded)
+        let flow = self.printer.print(topic, partition, record, decoded);
+        self.texts = texts;
+        flow
     }
 
     async fn flush(&mut self) -> Result<()> {
@@ -299,6 +312,7 @@ mod tests {
             form,
             filter: Filter::default(),
             remaining: None,
+            text: Vec::new(),
         };
         let arguments = DecodeArguments { decode: true, decode_key: true, ..flags };
         let mut decoder = Decoder::new(&arguments, Some(client), printer)?;

@@ -6,15 +6,13 @@ use std::ops::ControlFlow;
 
 use barnabas_records::Record;
 use barnabas_schema::Json;
-use barnabas_schema::framing::SchemaId;
 use serde_json::Value;
 
 use super::filter::Filter;
 use super::pipe::Pipe;
 use super::template::Template;
-use crate::envelope;
-use crate::registry::Part;
-use crate::text::printable_json;
+use crate::envelope::{self, Decoded};
+use crate::text::make_printable;
 use crate::yaml;
 
 #[derive(Clone, Debug)]
@@ -36,13 +34,8 @@ pub(super) struct Printer {
     pub filter: Filter,
     /// Number of records still to print; `None` is unlimited.
     pub remaining: Option<u64>,
-}
-
-/// A decoded key or value.
-pub(super) struct Decoded {
-    /// `None` for a local schema.
-    pub id: Option<SchemaId>,
-    pub json: Json,
+    /// The buffer in which each record is formatted.
+    pub text: Vec<u8>,
 }
 
 impl Printer {
@@ -52,41 +45,35 @@ impl Printer {
         topic: &str,
         partition: i32,
         record: &Record<'_>,
-        decoded: &[(Part, Decoded)],
+        decoded: [Option<Decoded<'_>>; 2],
     ) -> io::Result<ControlFlow<()>> {
-        let text = |part: Part| {
-            let (_, found) = decoded.iter().find(|it| it.0 == part)?;
-            Some(format!("{:#}", found.json))
-        };
-        let (key, value) = (text(Part::Key), text(Part::Value));
+        let [key, value] = decoded.map(|it| it.map(|it| it.json));
         let record = &mut record.clone();
-        record.key = key.as_deref().map(str::as_bytes).or(record.key);
-        record.value = value.as_deref().map(str::as_bytes).or(record.value);
+        (record.key, record.value) = (key.or(record.key), value.or(record.value));
         if !self.filter.matches_text(record) {
             return Ok(ControlFlow::Continue(()));
         }
-        let mut text = match &self.form {
+        let text = &mut self.text;
+        text.clear();
+        match &self.form {
             RecordFormat::Json => {
-                let json = envelope::to_json(topic, partition, record);
-                let json = if decoded.is_empty() {
-                    json.to_string()
-                } else {
-                    format!("{:#}", embed(json, decoded))
-                };
-                (printable_json(&json) + "\n").into_bytes()
+                envelope::write_record(text, topic, partition, record, decoded);
+                make_printable(text);
+                text.push(b'\n');
             }
             RecordFormat::Yaml => {
-                let json = embed(envelope::to_json(topic, partition, record), decoded);
-                yaml::text(&Value::Array(vec![json.to_value()])).into_bytes()
+                envelope::write_record(text, topic, partition, record, decoded);
+                let json = Json::from_decoded(text).map_err(io::Error::other)?;
+                *text = yaml::text(&Value::Array(vec![json.to_value()])).into_bytes();
             }
             RecordFormat::Template(template) => {
-                template.fill(topic, partition, record, self.is_terminal)
+                template.fill(text, topic, partition, record, self.is_terminal);
             }
-        };
-        if let Some(pipe) = self.pipe.as_mut().filter(|_| !text.is_empty()) {
-            mem::swap(&mut pipe.last, &mut text);
         }
-        self.out.write_all(&text)?;
+        if let Some(pipe) = self.pipe.as_mut().filter(|_| !text.is_empty()) {
+            mem::swap(&mut pipe.last, text);
+        }
+        self.out.write_all(text)?;
         self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));
         Ok(if self.remaining == Some(0) {
             ControlFlow::Break(())
@@ -102,22 +89,4 @@ impl Printer {
             None => self.out.flush(),
         }
     }
-}
-
-/// Puts decoded parts into an envelope as JSON values rather than strings.
-fn embed(envelope: Value, decoded: &[(Part, Decoded)]) -> Json {
-    let mut envelope = Json::from(envelope);
-    if let Json::Object(members) = &mut envelope {
-        for (part, decoded) in decoded {
-            members.insert(part.name().to_owned(), decoded.json.clone());
-            if let Some(id) = &decoded.id {
-                let id = match id {
-                    SchemaId::Id(id) => Json::from(*id),
-                    SchemaId::Guid(_) => Json::from(Value::String(id.to_string())),
-                };
-                members.insert(format!("{}SchemaId", part.name()), id);
-            }
-        }
-    }
-    envelope
 }

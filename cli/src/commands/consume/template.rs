@@ -1,6 +1,7 @@
 //! kcat-compatible record format strings.
 
 use barnabas_records::Record;
+use barnabas_schema::write;
 
 use crate::text::{printable_bytes, unescape};
 
@@ -53,15 +54,15 @@ impl Template {
         Ok(Self(pieces))
     }
 
-    /// Formats a record, escaping its contents if the output is a terminal.
+    /// Appends a record, escaping its contents if the output is a terminal.
     pub(super) fn fill(
         &self,
+        out: &mut Vec<u8>,
         topic: &str,
         partition: i32,
         record: &Record<'_>,
         is_terminal: bool,
-    ) -> Vec<u8> {
-        let mut out = Vec::new();
+    ) {
         let write_untrusted = |out: &mut Vec<u8>, bytes: &[u8]| {
             if is_terminal {
                 out.extend(printable_bytes(bytes).bytes());
@@ -72,18 +73,17 @@ impl Template {
         for piece in &self.0 {
             match piece {
                 Piece::Bytes(bytes) => out.extend(bytes),
-                Piece::Topic => write_untrusted(&mut out, topic.as_bytes()),
-                Piece::Partition => out.extend(partition.to_string().bytes()),
-                Piece::Offset => out.extend(record.offset.to_string().bytes()),
-                Piece::Timestamp => out.extend(record.timestamp.to_string().bytes()),
-                Piece::Key => write_untrusted(&mut out, record.key.unwrap_or_default()),
+                Piece::Topic => write_untrusted(out, topic.as_bytes()),
+                Piece::Partition => write::integer(out, partition.into()),
+                Piece::Offset => write::integer(out, record.offset),
+                Piece::Timestamp => write::integer(out, record.timestamp),
+                Piece::Key => write_untrusted(out, record.key.unwrap_or_default()),
                 Piece::KeyLength => out.extend(length(record.key).bytes()),
-                Piece::Value => write_untrusted(&mut out, record.value.unwrap_or_default()),
+                Piece::Value => write_untrusted(out, record.value.unwrap_or_default()),
                 Piece::ValueLength => out.extend(length(record.value).bytes()),
-                Piece::Headers => write_untrusted(&mut out, &headers(record)),
+                Piece::Headers => write_untrusted(out, &headers(record)),
             }
         }
-        out
     }
 }
 
@@ -134,7 +134,9 @@ mod tests {
         let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
         let payload = batch.payload();
         let record = batch.records(&payload).next().unwrap().unwrap();
-        Template::parse(text).unwrap().fill("t", 3, &record, is_terminal)
+        let mut out = Vec::new();
+        Template::parse(text).unwrap().fill(&mut out, "t", 3, &record, is_terminal);
+        out
     }
 
     #[test]

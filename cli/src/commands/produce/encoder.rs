@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_registry_client::{RegistryClient, Version};
 use barnabas_schema::framing::{self, SchemaId};
-use barnabas_schema::{DataErrorKind, DecimalBytes, Format, Json, Schema};
+use barnabas_schema::{DataErrorKind, DecimalBytes, Format, Schema};
 use clap::Args;
 
 use crate::error::{Error, Result};
@@ -98,7 +98,9 @@ impl Encoder {
     /// Converts JSON text to Confluent's wire format.
     pub(super) fn encode(&self, text: &[u8]) -> std::result::Result<Vec<u8>, String> {
         let (part, id) = (self.part.name(), self.id);
-        let json = Json::from_input(text).map_err(|error| {
+        let decimals = if self.decimal_bytes { DecimalBytes::Any } else { DecimalBytes::Typed };
+        let payload = self.schema.encode_text(text, self.message.as_deref(), decimals);
+        let payload = payload.map_err(|error| {
             let hint = match text.trim_ascii() {
                 [b'{'] => "; use `jq -c` or --file for JSON that spans lines",
                 [b'['] => ARRAY_HINT,
@@ -108,12 +110,10 @@ impl Encoder {
             };
             format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
         })?;
-        let decimals = if self.decimal_bytes { DecimalBytes::Any } else { DecimalBytes::Typed };
-        let payload = self.schema.encode_as(&json, self.message.as_deref(), decimals);
         let payload = payload.map_err(|error| {
-            let hint = match json.as_array() {
+            let hint = match text.trim_ascii() {
                 _ if error.kind == DataErrorKind::DecimalBytes => DECIMAL_HINT,
-                Some(_) if error.path.is_empty() => ARRAY_HINT,
+                [b'[', ..] if error.path.is_empty() => ARRAY_HINT,
                 _ => "",
             };
             format!("{part} does not match schema {id}: {error}{hint}")
