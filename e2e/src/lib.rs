@@ -18,6 +18,7 @@ pub mod keycloak;
 pub mod kind;
 mod latency;
 pub mod links;
+pub mod memory_limit;
 pub mod migration;
 pub mod object_store;
 pub mod partitions;

@@ -211,12 +211,15 @@ pub fn released_broker() -> Result<PathBuf> {
     })
 }
 
-/// Builds the static release CLI.
+/// Returns `BARNABAS_CLI`, or builds the static release CLI.
 ///
 /// # Errors
 ///
 /// Fails if the build fails.
 pub fn released_cli() -> Result<PathBuf> {
+    if let Some(program) = path_from_env("BARNABAS_CLI") {
+        return Ok(program);
+    }
     progress::step("build the CLI (release)", || {
         release(Architecture::Amd64, ["barnabas"]).map(|[cli]| cli)
     })

@@ -75,6 +75,31 @@ impl Cgroup {
         write(&self.memory, limit, &bytes.to_string())
     }
 
+    /// Enables [`Cgroup::socket_bytes`] for the sockets that are opened from now on.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the kernel has no accounting of socket buffers.
+    pub fn count_sockets(&self) -> Result<()> {
+        if self.is_v2 {
+            return Ok(());
+        }
+        // v1 counts only once there is a limit, which is separate from the memory limit.
+        write(&self.memory, "memory.kmem.tcp.limit_in_bytes", "1T")
+    }
+
+    /// The size of the socket buffers. Only v2 charges them to the memory limit.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the counter cannot be read.
+    pub fn socket_bytes(&self) -> Result<u64> {
+        if self.is_v2 {
+            return self.counter("memory.stat", "sock ");
+        }
+        self.counter("memory.kmem.tcp.usage_in_bytes", "")
+    }
+
     /// Replaces the limits of the disk that stores `path`.
     ///
     /// # Errors
@@ -111,9 +136,14 @@ impl Cgroup {
     /// Fails if the counter cannot be read.
     pub fn oom_kills(&self) -> Result<u64> {
         let file = if self.is_v2 { "memory.events" } else { "memory.oom_control" };
+        self.counter(file, "oom_kill ")
+    }
+
+    /// The number after `prefix` in a file of the memory controller.
+    fn counter(&self, file: &str, prefix: &str) -> Result<u64> {
         let text = fs::read_to_string(self.memory.join(file)).context(file)?;
-        let count = text.lines().find_map(|line| line.strip_prefix("oom_kill "));
-        Ok(count.context(format!("no oom_kill in {file}"))?.parse()?)
+        let count = text.lines().find_map(|line| line.strip_prefix(prefix));
+        Ok(count.context(format!("no `{prefix}` in {file}"))?.parse()?)
     }
 
     /// `membership` is the content of `/proc/self/cgroup`.
@@ -250,6 +280,10 @@ mod tests {
         assert_eq!(read(&cgroup.memory, "memory.limit_in_bytes"), "4096");
         assert_eq!(read(&cgroup.io, "blkio.throttle.read_bps_device"), "7:0 40");
         assert_eq!(read(&cgroup.io, "blkio.throttle.write_bps_device"), "7:0 0");
+        cgroup.count_sockets().unwrap();
+        assert_eq!(read(&cgroup.memory, "memory.kmem.tcp.limit_in_bytes"), "1T");
+        write(&cgroup.memory, "memory.kmem.tcp.usage_in_bytes", "8192\n").unwrap();
+        assert_eq!(cgroup.socket_bytes().unwrap(), 8192);
 
         let mut command = Command::new("sh");
         command.args(["-c", "echo $$ $WORD"]).env("WORD", "kept");
@@ -272,5 +306,7 @@ mod tests {
         assert_eq!(read(&cgroup.cpu, "cpu.max"), "150000 100000");
         assert_eq!(read(&cgroup.cpu, "memory.max"), "4096");
         assert_eq!(read(&cgroup.cpu, "io.max"), "7:0 rbps=40 wbps=max");
+        write(&cgroup.memory, "memory.stat", "anon 1\nsock_throttled 2\nsock 8192\n").unwrap();
+        assert_eq!(cgroup.socket_bytes().unwrap(), 8192);
     }
 }

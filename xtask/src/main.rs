@@ -13,7 +13,8 @@ use barnabas_e2e::client_matrix::BrokerSource;
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
-    authorization, cli, damage, faults, partitions, power_loss, scenario, tiered_storage,
+    authorization, cli, damage, faults, memory_limit, partitions, power_loss, scenario,
+    tiered_storage,
 };
 use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::error::{Context, Result, exit_code};
@@ -88,17 +89,9 @@ enum Command {
     /// Test unmodified third-party clients against one broker.
     Clients(ClientsArguments),
     /// Test the `barnabas` CLI against Barnabas and Apache Kafka.
-    Cli {
-        /// The broker binary to test.
-        #[arg(long, value_name = "BINARY")]
-        broker: PathBuf,
-        /// The CLI binary to test.
-        #[arg(long, value_name = "BINARY")]
-        program: PathBuf,
-        /// Run only the checks whose names start with this (repeatable).
-        #[arg(long, value_name = "PREFIX")]
-        only: Vec<String>,
-    },
+    Cli(CliArguments),
+    /// Overload a broker with 10,000 topics, groups and users in a 256 MiB cgroup. Needs root.
+    MemoryLimit(CliArguments),
     /// Test that hostile peers do not disrupt a well-behaved client.
     Robustness {
         /// The broker binary to test.
@@ -209,6 +202,19 @@ enum Command {
 }
 
 #[derive(Args)]
+struct CliArguments {
+    /// The broker binary to test.
+    #[arg(long, value_name = "BINARY")]
+    broker: PathBuf,
+    /// The CLI binary to test.
+    #[arg(long, value_name = "BINARY")]
+    program: PathBuf,
+    /// Run only the checks whose names start with this (repeatable).
+    #[arg(long, value_name = "PREFIX")]
+    only: Vec<String>,
+}
+
+#[derive(Args)]
 #[group(required = true, multiple = false)]
 struct ClientsTarget {
     /// The broker binary to test: each client gets a fresh broker.
@@ -311,7 +317,10 @@ fn run(command: Command) -> Result<()> {
     match command {
         Command::Deploy(command) => command.run(),
         Command::Clients(arguments) => clients(&arguments),
-        Command::Cli { broker, program, only } => cli::run(&program, &broker, &only).conclude(),
+        Command::Cli(it) => cli::run(&it.program, &it.broker, &it.only).conclude(),
+        Command::MemoryLimit(it) => {
+            memory_limit::run(&it.program, &it.broker, &it.only)?.conclude()
+        }
         Command::Robustness { broker } => barnabas_e2e::robustness::run(&broker)?.conclude(),
         Command::Partitions { broker, replicated, brokers, count, files } => {
             let options = match brokers {

@@ -149,6 +149,7 @@ pub(super) const SHARDS: &[Shard] = &[
         phases: &[Phase::alone(&[
             "build",
             "scalability",
+            "memory-limit",
             "partitions",
             "cluster-size",
             "slow-disks",

@@ -11,8 +11,8 @@ use barnabas_e2e::kind;
 use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
-    authorization, cli, damage, dev_page, drop_in, faults, frameworks, links, migration,
-    partitions, power_loss, robustness, scalability, scenario, schema_failover, schemas,
+    authorization, cli, damage, dev_page, drop_in, faults, frameworks, links, memory_limit,
+    migration, partitions, power_loss, robustness, scalability, scenario, schema_failover, schemas,
     slow_disks, standalone, suites, tiered_storage, tools,
 };
 use barnabas_testkit::clients;
@@ -146,6 +146,9 @@ pub(super) const ALL: &[Stage] = &[
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
+    stage("memory-limit", "10,000 topics, groups and users within 256 MiB", || {
+        memory_limit::run(&artifacts::released_cli()?, &artifacts::released_broker()?, &[])
+    }),
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("cluster-size", "30 brokers with 30,000 partitions", cluster_size),
     stage("slow-disks", "Latency and fairness on a throttled disk", slow_disks),
