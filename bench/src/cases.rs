@@ -5,6 +5,7 @@ mod deployment;
 mod disk;
 mod distant;
 mod failover;
+mod features;
 mod idle_partitions;
 mod java_client;
 mod jit;
@@ -48,7 +49,7 @@ enum Peer {
 }
 
 /// In the order of execution. Small requests come first, because they warm up a JVM fastest.
-const CASES: [Case; 19] = [
+const CASES: [Case; 20] = [
     ("small-requests", Peer::SharedKafka, small_requests::run),
     ("openmessaging", Peer::SharedKafka, openmessaging::run),
     ("production", Peer::Kafka, production::run),
@@ -58,6 +59,7 @@ const CASES: [Case; 19] = [
     ("failover", Peer::Kafka, failover::run),
     ("tiered", Peer::None, tiered::run),
     ("partitions", Peer::None, partitions::run),
+    ("features", Peer::Kafka, features::run),
     ("restart", Peer::Kafka, partitions::run_small),
     ("replay", Peer::Kafka, replay::run),
     ("memory", Peer::Kafka, memory::run),
@@ -70,11 +72,11 @@ const CASES: [Case; 19] = [
     ("link", Peer::Kafka, link::run),
 ];
 /// This many of the first cases run by default.
-const DEFAULT_CASES: usize = 9;
+const DEFAULT_CASES: usize = 10;
 const PRIVILEGED_CASES: [&str; 5] =
     ["distant", "replay", "memory", "limited-disk", "device-writes"];
 /// The cases that start brokers without [`Options::configs`].
-const FIXED_CONFIG_CASES: [&str; 4] = ["distant", "schemas", "tenants", "link"];
+const FIXED_CONFIG_CASES: [&str; 5] = ["distant", "features", "schemas", "tenants", "link"];
 /// The report of [`publish_scalability`].
 const SCALABILITY: &str = "scalability";
 

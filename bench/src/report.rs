@@ -26,6 +26,8 @@ pub(crate) const JIT: &str = "JIT compiler";
 pub(crate) const JIT_PERCENT_MAX: f64 = 5.0;
 /// The name of [`Side::Synced`].
 pub(crate) const SYNCED_KAFKA: &str = "Kafka with fsync";
+/// The name of a baseline that differs from row to row.
+pub(crate) const PEER: &str = "Peer";
 /// Medians within this factor of each other count as a tie.
 const MARGIN: f64 = 1.05;
 
@@ -128,8 +130,9 @@ impl Report {
     fn caveat_against(&self, side: Side, row: &Row) -> Option<&'static str> {
         let related = || self.rows.iter().filter(|it| it.workload == row.workload);
         let named = |name: &str| related().find(|it| it.metric.name == name);
-        // A workload without its own warm-up depends on all others.
-        let has_own = self.warm_ups.iter().any(|it| it.workload == row.workload);
+        // A workload without its own warm-up depends on all others, unless their peers differ.
+        let has_own = self.name(Side::Baseline) == PEER
+            || self.warm_ups.iter().any(|it| it.workload == row.workload);
         let mut warm_ups =
             self.warm_ups.iter().filter(|it| !has_own || it.workload == row.workload);
         // The synced baseline also depends on the warm-up of its JVM without syncs.

@@ -102,9 +102,24 @@ impl RegistryConnection {
     }
 
     fn request(&mut self, method: &str, path: &str, body: &str) -> Result<Value> {
+        Ok(serde_json::from_str(&self.exchange(method, path, "application/json", body)?)?)
+    }
+
+    /// Sends any request, also to the REST proxy, and returns the body of the response.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the status is 200 or 204.
+    pub fn exchange(
+        &mut self,
+        method: &str,
+        path: &str,
+        media_type: &str,
+        body: &str,
+    ) -> Result<String> {
         let request = format!(
-            "{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n\
-             {}Content-Length: {}\r\n\r\n{body}",
+            "{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: {media_type}\r\n\
+             Accept: {media_type}\r\n{}Content-Length: {}\r\n\r\n{body}",
             self.authorization,
             body.len()
         );
@@ -116,12 +131,14 @@ impl RegistryConnection {
         }
         head.make_ascii_lowercase();
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+        let is_empty = head.starts_with("http/1.1 204");
+        let length = length.or(is_empty.then_some("0"));
         let length = length.context("the response has no Content-Length")?.parse()?;
         let mut response = String::new();
         (&mut self.stream).take(length).read_to_string(&mut response)?;
         self.sent += request.len() as u64;
         self.received += (head.len() + response.len()) as u64;
-        ensure!(head.starts_with("http/1.1 200"), "{method} {path}: {response}");
-        Ok(serde_json::from_str(&response)?)
+        ensure!(is_empty || head.starts_with("http/1.1 200"), "{method} {path}: {response}");
+        Ok(response)
     }
 }

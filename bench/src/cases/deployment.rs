@@ -11,7 +11,7 @@ use barnabas_testkit::kafka::{ClientSecurity, Connection};
 use barnabas_testkit::process::ChildGuard;
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
-use barnabas_testkit::{ports, usage};
+use barnabas_testkit::{ports, registry, usage};
 
 use super::volume::{IS_PRIVILEGED, Usage, Volume};
 use super::watchdog;
@@ -41,6 +41,8 @@ pub(super) struct Resources {
     pub volume_gib: u32,
     /// Adds a TLS listener, which also carries replication.
     pub has_tls: bool,
+    /// Adds the listeners of the Schema Registry and the REST proxy.
+    pub has_http: bool,
     /// Whether the file system has a journal.
     pub has_journal: bool,
     /// Whether each broker's log directory has a volume to itself.
@@ -57,6 +59,7 @@ impl Resources {
         heap_mib: 1_024,
         volume_gib: 6,
         has_tls: false,
+        has_http: false,
         has_journal: true,
         has_own_volumes: false,
         cluster_id: None,
@@ -92,6 +95,8 @@ pub(super) struct Deployment {
     /// The TLS addresses, by plaintext address.
     tls_addresses: BTreeMap<String, String>,
     tls_access: ClientSecurity,
+    /// The ports of each broker's Schema Registry and REST proxy.
+    http_ports: Vec<[u16; 2]>,
 }
 
 impl Deployment {
@@ -107,7 +112,7 @@ impl Deployment {
         let volume = Volume::create(resources.volume_gib, resources.has_journal)?;
         let security = SecurityConfig::create(volume.path(), "unused")?;
         let mut tls_addresses = BTreeMap::new();
-        let mut own_volumes = Vec::new();
+        let (mut own_volumes, mut http_ports) = (Vec::new(), Vec::new());
         let plan = ClusterOptions { brokers, ..ClusterOptions::three_nodes(system) };
         let plan = plan.with_properties(PROPERTIES);
         let mut cluster = Cluster::launch(&plan, volume.path(), |node| {
@@ -115,6 +120,12 @@ impl Deployment {
                 let plaintext = node.address().context("the node is not a broker")?;
                 let tls = add_tls_listener(node, &plaintext, &security)?;
                 tls_addresses.insert(plaintext, tls);
+            }
+            if resources.has_http {
+                let ports @ [registry, proxy] = ports::free()?;
+                let proxy = format!("rest.proxy.listener=PLAINTEXT://127.0.0.1:{proxy}");
+                node.append_configs(&[registry::listener_config(registry), proxy])?;
+                http_ports.push(ports);
             }
             node.append_configs(&[format!("transaction.state.log.min.isr={}", brokers.min(2))])?;
             if resources.has_own_volumes {
@@ -142,6 +153,7 @@ impl Deployment {
             deadline,
             tls_addresses,
             tls_access: security.admin("SSL"),
+            http_ports,
         })
     }
 
@@ -231,6 +243,11 @@ impl Deployment {
     pub(super) fn connect_tls(&self, plaintext: &str) -> Result<Connection> {
         let address = self.tls_addresses.get(plaintext).context("no TLS listener")?;
         Connection::open_with(address, &self.tls_access)
+    }
+
+    /// The ports of the first broker's Schema Registry and REST proxy.
+    pub(super) fn http_ports(&self) -> Result<[u16; 2]> {
+        self.http_ports.first().copied().context("no HTTP listeners")
     }
 
     /// The cgroup of the first broker.

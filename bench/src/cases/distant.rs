@@ -35,7 +35,10 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
 fn measure(session: &mut Session, side: Side, system: &System) -> Result<()> {
     // Both replicas must acknowledge, so an ISR shrink cannot inflate the result.
     let plan = ClusterOptions { brokers: 2, ..ClusterOptions::three_nodes(system) };
-    let cluster = Cluster::start_with(&plan, |node| replicate_over_link(node))?;
+    let cluster = Cluster::start_with(&plan, |node| {
+        add_link_listener(node)?;
+        node.append_configs(&["inter.broker.listener.name=LINK".to_owned()])
+    })?;
     cluster.create_topic(TOPIC, PARTITIONS, &[("min.insync.replicas", "2")])?;
     let routes = routes(&cluster, TOPIC)?;
     // Metadata can name a leader before it has opened its log, and the load does not retry.
@@ -60,7 +63,8 @@ fn measure(session: &mut Session, side: Side, system: &System) -> Result<()> {
     Ok(())
 }
 
-fn replicate_over_link(node: &Node) -> Result<()> {
+/// Adds the listener `LINK`. Returns its address behind the slow link.
+pub(super) fn add_link_listener(node: &Node) -> Result<String> {
     let (client, controller) =
         node.address().zip(node.controller()).context("not a combined node")?;
     let [port] = ports::free()?;
@@ -69,6 +73,6 @@ fn replicate_over_link(node: &Node) -> Result<()> {
         format!("advertised.listeners=PLAINTEXT://{client},LINK://{REMOTE}:{port}"),
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LINK:PLAINTEXT"
             .to_owned(),
-        "inter.broker.listener.name=LINK".to_owned(),
-    ])
+    ])?;
+    Ok(format!("{REMOTE}:{port}"))
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 
-use super::{Report, chart, markdown, overview};
+use super::{PEER, Report, chart, markdown, overview};
 
 /// The directory of the published reports, relative to the repository.
 pub(crate) const PUBLISHED: &str = "bench/results";
@@ -45,7 +45,7 @@ pub(crate) fn documentation(root: &Path, cases: &[(&str, bool)]) -> Result<Vec<(
         let report = load(&root.join(&file), *needs_baseline).context(&file)?;
         details += &format!("\n## `{case}`\n\n{}", markdown::section(&report));
         // Users see comparisons only with Apache Kafka.
-        if report.baseline.as_deref() != Some(MIRROR_MAKER) {
+        if !matches!(report.baseline.as_deref(), Some(MIRROR_MAKER | PEER)) {
             reports.push(report);
         }
     }

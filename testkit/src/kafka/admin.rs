@@ -56,6 +56,8 @@ const GROUP: i8 = 32;
 /// `CoordinatorType` of groups and of transactional ids.
 const GROUP_KEY_TYPE: i8 = 0;
 const TRANSACTION_KEY_TYPE: i8 = 1;
+/// The timestamp with which ListOffsets returns the end offset.
+const LATEST: i64 = -1;
 /// How long to retry while a leader or coordinator is unavailable.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -283,7 +285,7 @@ impl Connection {
     ///
     /// Fails if the broker returns an error.
     pub fn end_offset(&mut self, topic: &str, partition: i32) -> Result<i64> {
-        match self.try_end_offset(topic, partition)? {
+        match self.try_offset_at(topic, partition, LATEST)? {
             Ok(offset) => Ok(offset),
             Err(code) => fail!("failed to get the end offset of {topic}-{partition}: {code:?}"),
         }
@@ -295,7 +297,16 @@ impl Connection {
     ///
     /// Fails if the error is not transient or the retries time out.
     pub fn await_end_offset(&mut self, topic: &str, partition: i32) -> Result<i64> {
-        with_retries(|| self.try_end_offset(topic, partition))
+        self.offset_at(topic, partition, LATEST)
+    }
+
+    /// The offset of the first record with at least this timestamp, or -1.
+    ///
+    /// # Errors
+    ///
+    /// See [`Connection::await_end_offset`].
+    pub fn offset_at(&mut self, topic: &str, partition: i32, timestamp: i64) -> Result<i64> {
+        with_retries(|| self.try_offset_at(topic, partition, timestamp))
     }
 
     /// Commits an offset for a group without members.
@@ -445,14 +456,19 @@ impl Connection {
         })
     }
 
-    fn try_end_offset(&mut self, topic: &str, partition: i32) -> Result<KafkaResult<i64>> {
+    fn try_offset_at(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        timestamp: i64,
+    ) -> Result<KafkaResult<i64>> {
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![ListOffsetsTopic {
                 name: topic.to_owned(),
                 partitions: vec![ListOffsetsPartition {
                     partition_index: partition,
-                    timestamp: -1,
+                    timestamp,
                     ..ListOffsetsPartition::default()
                 }],
             }],
