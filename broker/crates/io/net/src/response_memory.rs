@@ -53,7 +53,7 @@ impl ResponseMemory {
 
     /// The record bytes that a response to a consumer of `tenant` may have now.
     #[must_use]
-    pub fn fetch_bytes_max_of(&self, tenant: Option<&Arc<str>>) -> usize {
+    pub fn fetch_bytes_max(&self, tenant: Option<&Arc<str>>) -> usize {
         let Some(ResponsePools { records, .. }) = &self.pools else { return usize::MAX };
         match records.short_share() {
             Some(share) if records.read(|it| it.is_over_share(&tenant.cloned(), share)) => {
@@ -64,17 +64,6 @@ impl ResponseMemory {
                 }
             }
             _ => usize::MAX,
-        }
-    }
-
-    /// [`Self::fetch_bytes_max_of`] for the tenant that holds the most, once the pool is full.
-    #[must_use]
-    pub fn fetch_bytes_max(&self) -> usize {
-        let is_full = |pool: &ResponsePool| pool.short_share().is_some_and(|it| pool.held() >= it);
-        if self.pools.as_ref().is_some_and(|it| is_full(&it.records)) {
-            TINY_FETCH_BYTES
-        } else {
-            usize::MAX
         }
     }
 

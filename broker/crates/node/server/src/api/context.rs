@@ -226,7 +226,7 @@ impl RequestContext {
     /// The fetch size above which the client would always be throttled, or memory is short.
     pub(super) fn fetch_bytes_max(&self) -> usize {
         let quota = self.node.security.quotas.fetch_bytes_max(self.requester(), &self.state.quotas);
-        quota.min(self.node.connections.response_memory.fetch_bytes_max_of(self.principal.tenant()))
+        quota.min(self.node.connections.response_memory.fetch_bytes_max(self.principal.tenant()))
     }
 
     /// See [`ConnectionState::mark_as_client`].

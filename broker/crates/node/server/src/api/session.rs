@@ -239,10 +239,14 @@ impl Session for ClientSession {
 
     fn is_node(&self) -> bool {
         let connection = &self.connection;
+        // If everybody has the permission, only its requests can show that a peer replicates.
+        let is_identified = || {
+            self.registration.get().is_some_and(|it| it.login.is_node())
+                || !self.has_cluster_action(&Principal::user(""))
+        };
         let is_for_nodes = connection.is_internal
             || (connection.listener == self.node.http_apis.inter_broker_listener
-                // On a shared listener, the permission identifies nobody if everybody has it.
-                && !self.has_cluster_action(&Principal::user("")));
+                && is_identified());
         is_for_nodes
             && (connection.role == ListenerRole::Controller || !self.state.is_client())
             && self.meter.is_some()

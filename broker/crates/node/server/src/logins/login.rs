@@ -118,7 +118,7 @@ impl Login {
         self.is_node.store(true, Relaxed);
     }
 
-    pub(super) fn is_node(&self) -> bool {
+    pub(crate) fn is_node(&self) -> bool {
         self.connection.role == ListenerRole::Controller || self.is_node.load(Relaxed)
     }
 

@@ -216,7 +216,7 @@ async fn oversized_response_is_served_unless_it_keeps_others_waiting_for_a_minut
 #[tokio::test(start_paused = true)]
 async fn stalled_consumers_shrink_only_their_tenants_fetches_until_they_are_closed() {
     let node = node();
-    let max = |tenant: &str| node.response_memory.fetch_bytes_max_of(Some(&tenant.into()));
+    let max = |tenant: &str| node.response_memory.fetch_bytes_max(Some(&tenant.into()));
     let paused = Client::send(&node, member("quiet"), FETCH, 100).await;
     wait(1).await;
     let mut stalled = Client::many(&node, member("noisy"), FETCH, 10).await;

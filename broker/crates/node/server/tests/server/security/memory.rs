@@ -36,7 +36,8 @@ async fn recognizes_nodes_by_listener_and_authorization() {
         (true, "broker", "CLIENTS", false, false),
         (true, "ann", "NODES", true, false),
         (false, "ann", "NODES", true, true),
-        (false, "broker", "NODES", false, false),
+        (false, "broker", "NODES", false, true),
+        (false, "broker", "CLIENTS", false, false),
     ] {
         let broker = start(has_authorizer).await;
         let client = connect(&broker, user, listener, is_dedicated);
@@ -51,6 +52,7 @@ async fn consumers_and_admin_tools_are_clients_on_the_inter_broker_listener() {
     let broker = start(false).await;
     let [consumer, tool] = ["consumer", "tool"].map(|it| connect(&broker, it, "NODES", true));
     assert!(consumer.0.is_node() && tool.0.is_node());
+    assert!(!connect(&broker, "unknown", "NODES", false).0.is_node());
     consumer.call(12, &requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)])).await;
     tool.call(12, &MetadataRequest::default()).await;
     assert!(!consumer.0.is_node() && !tool.0.is_node());

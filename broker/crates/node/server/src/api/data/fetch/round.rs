@@ -112,9 +112,10 @@ impl<'a> Fetch<'a> {
 
     /// Memory can run short while the fetch waits.
     fn max_bytes_now(&self) -> usize {
+        let memory = &self.node.connections.response_memory;
         match self.follower {
             Some(_) => self.max_bytes,
-            None => self.max_bytes.min(self.node.connections.response_memory.fetch_bytes_max()),
+            None => self.max_bytes.min(memory.fetch_bytes_max(self.ctx.principal.tenant())),
         }
     }
 
