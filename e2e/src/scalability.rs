@@ -1,6 +1,8 @@
-//! Checks that cost grows linearly with connections, groups, members, transactional ids and
-//! configs: the second half must cost about as much as the first. Also measures lag reporting.
+//! Checks that cost grows linearly with connections, groups, members, transactional ids, configs,
+//! ACLs and users: the second half must cost about as much as the first. Also measures lag
+//! reporting.
 
+mod access;
 mod lag;
 
 use std::path::Path;
@@ -18,6 +20,8 @@ const MEMBERS: usize = 1_000;
 /// Each id is so cheap that fewer would not be measurable.
 const TRANSACTIONAL_IDS: usize = 50_000;
 const TOPICS: usize = 2_000;
+const ACLS: usize = 5_000;
+const USERS: usize = 4_000;
 const TOPIC: &str = "used-by-groups";
 /// Number of connections that fit within the usual default open-file limit.
 const SHARED_CONNECTIONS_MAX: usize = 500;
@@ -111,6 +115,14 @@ fn grow_all(binary: &Path, is_shared: bool) -> Result<Vec<(&'static str, f64)>> 
     sizes.push(grow(&broker, "topics with two configs", TOPICS, |index| {
         let configs = [("retention.ms", "1000000"), ("max.message.bytes", "2000000")];
         connection.create_topic(&format!("configured-{index}"), 1, &configs)
+    })?);
+    drop((members, broker));
+    let dir = tempfile::tempdir()?;
+    let broker = Broker::start(binary, dir.path(), &access::PROPERTIES)?;
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    sizes.push(grow(&broker, "ACLs", ACLS, |index| access::add_acl(&mut connection, index))?);
+    sizes.push(grow(&broker, "users with a quota", USERS, |index| {
+        access::add_user(&mut connection, index)
     })?);
     Ok(sizes)
 }

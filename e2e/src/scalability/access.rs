@@ -1,0 +1,51 @@
+//! Creates ACLs and users one at a time.
+
+use barnabas_security::sasl::ScramMechanism;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::Connection;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::alter_client_quotas::{
+    AlterClientQuotasRequest, EntityData, EntryData, OpData,
+};
+use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+
+pub(super) const PROPERTIES: [&str; 2] = [
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:ANONYMOUS",
+];
+const TOPIC: i8 = 2;
+const LITERAL: i8 = 3;
+const READ: i8 = 3;
+const ALLOW: i8 = 3;
+
+/// Each ACL has its own topic and principal, which takes the most memory.
+pub(super) fn add_acl(connection: &mut Connection, index: usize) -> Result<()> {
+    let creations = vec![AclCreation {
+        resource_type: TOPIC,
+        resource_name: format!("topic-{index}"),
+        resource_pattern_type: LITERAL,
+        principal: format!("User:user-{index}"),
+        host: "*".to_owned(),
+        operation: READ,
+        permission_type: ALLOW,
+    }];
+    for result in connection.request(&CreateAclsRequest { creations }, 3)?.results {
+        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
+    }
+    Ok(())
+}
+
+/// Adds a SCRAM credential and a produce quota.
+pub(super) fn add_user(connection: &mut Connection, index: usize) -> Result<()> {
+    let name = format!("user-{index}");
+    connection.add_user(ScramMechanism::Sha512, &name, "password")?;
+    let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: Some(name) }];
+    let ops = vec![OpData { key: "producer_byte_rate".to_owned(), value: 1e6, remove: false }];
+    let entries = vec![EntryData { entity, ops }];
+    let request = AlterClientQuotasRequest { entries, validate_only: false };
+    for entry in connection.request(&request, 1)?.entries {
+        ensure!(entry.error_code == ErrorCode::NONE, "failed to set a quota: {entry:?}");
+    }
+    Ok(())
+}
