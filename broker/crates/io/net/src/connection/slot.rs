@@ -14,8 +14,8 @@ pub(super) enum RequestSlot {
         /// The result of [`crate::Session::has_large_response`].
         is_large: bool,
     },
-    /// The flag is the result of [`crate::Session::outlives_connection`]. Only a request that started
-    /// behind an unfinished one has a filter, which costs an allocation.
+    /// The flag is the result of [`crate::Session::outlives_connection`]. Only a request that
+    /// started behind an unfinished one has a filter, which costs an allocation.
     Running(Pending, bool, Option<WakeFilter>),
     Done(CompletedRequest),
 }

@@ -74,11 +74,16 @@ impl Call {
         {
             return false;
         }
-        match ctx.key {
-            ApiKey::Fetch => (self.body.outline::<FetchRequest>(ctx.version, usize::MAX))
-                .is_ok_and(|(it, _)| it.replica_id >= 0 || it.replica_state.replica_id >= 0),
-            ApiKey::DescribeConfigs => false,
-            key => is_sent_by_brokers(key, ctx.version),
-        }
+        ctx.key != ApiKey::DescribeConfigs && is_inter_broker(ctx.key, ctx.version, &self.body)
+    }
+}
+
+/// Whether brokers send such a request to each other. Allocates none of its lists.
+pub(super) fn is_inter_broker(key: ApiKey, version: i16, body: &Decoder) -> bool {
+    match key {
+        ApiKey::Envelope => true,
+        ApiKey::Fetch => (body.outline::<FetchRequest>(version, usize::MAX))
+            .is_ok_and(|(it, _)| it.replica_id >= 0 || it.replica_state.replica_id >= 0),
+        key => is_sent_by_brokers(key, version),
     }
 }

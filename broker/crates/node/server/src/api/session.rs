@@ -11,8 +11,7 @@ use barnabas_http_api::ConnectionMeter;
 use barnabas_net::{
     BadRequest, ConnectionContext, ListenerRole, Pending, RequestOrder, Service, Session,
 };
-use barnabas_wire::api::FetchRequest;
-use barnabas_wire::{ApiKey, Decoder, Message, RequestHeader};
+use barnabas_wire::{ApiKey, Decoder, RequestHeader};
 use bytes::Bytes;
 use tokio::time::{Instant, sleep_until};
 
@@ -21,7 +20,7 @@ use super::context::{ConnectionState, is_sent_by_brokers};
 use super::dispatch::{open, start};
 use super::envelope::SIZE;
 use super::http_envelope::{self, Delegation};
-use super::{queries, restore_gate};
+use super::{admission, queries, restore_gate};
 use crate::access::{Principal, Requester, TenantMeter, TooManyConnections};
 use crate::logins::{Identity, Registration};
 use crate::node::Node;
@@ -125,8 +124,8 @@ impl ClientSession {
         let earlier = login.record_request(client_id(frame), self.node.clock.monotonic_ms());
         if earlier < NODE_CHECKS
             && matches!(queries::key_of(frame), Some(ApiKey::Fetch | ApiKey::Envelope))
-            && is_inter_broker(frame)
             && self.has_cluster_action(principal)
+            && is_inter_broker(frame)
         {
             login.mark_as_node();
         }
@@ -379,16 +378,10 @@ fn client_id(frame: &[u8]) -> &[u8] {
     rest.get(..length).unwrap_or_default()
 }
 
-/// Whether brokers send such a request to each other.
 fn is_inter_broker(frame: &Bytes) -> bool {
     let mut body = Decoder::new(frame.clone());
-    let Ok(header) = RequestHeader::decode(&mut body) else { return false };
-    match header.api_key {
-        ApiKey::Envelope => true,
-        ApiKey::Fetch => FetchRequest::decode(&mut body, header.api_version)
-            .is_ok_and(|fetch| fetch.replica_id >= 0 || fetch.replica_state.replica_id >= 0),
-        key => is_sent_by_brokers(key, header.api_version),
-    }
+    RequestHeader::decode(&mut body)
+        .is_ok_and(|it| admission::is_inter_broker(it.api_key, it.api_version, &body))
 }
 
 /// Whether the API can have a large response, and brokers do not call it on each other.
