@@ -245,7 +245,7 @@ impl Fetcher {
     }
 
     /// Closes only the connections whose fetch is still running.
-    fn discard(&mut self) {
+    pub(super) fn discard(&mut self) {
         let mut running = std::mem::take(&mut self.running);
         let finished = std::iter::from_fn(|| running.try_join_next()).flatten();
         for response in self.arrived.drain(..).chain(finished) {

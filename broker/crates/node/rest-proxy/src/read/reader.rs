@@ -144,7 +144,11 @@ impl<'a> Reader<'a> {
         (self.fetched_bytes, self.has_more, self.shortage) = (0, false, None);
         match Box::pin(self.fill(&mut round)).await {
             Err(error) if self.page.count == 0 => return Err(error),
-            Err(_) => self.page.is_full = true,
+            Err(_) => {
+                self.page.is_full = true;
+                // The responses that the round has dropped still count as outstanding.
+                self.fetcher.discard();
+            }
             Ok(()) => {}
         }
         self.ctx.request.reserve(self.page.size())?;

@@ -40,13 +40,13 @@ pub(crate) async fn by_offset(ctx: Context<'_>, topic: &str, index: i32) -> Resu
         }
     };
     let (page, _) = reader.finish()?;
-    if !round.out_of_range.is_empty() {
+    if page.count == 0 && !round.out_of_range.is_empty() {
         let message = format!(
             "The offset is out of range. /topics/{topic}/partitions/{index}/offsets has the range."
         );
         return Err(ApiError::new(416, message));
     }
-    if let Some(error) = round.unavailable {
+    if let Some(error) = round.unavailable.filter(|_| page.count == 0) {
         return Err(from_kafka(error));
     }
     ctx.services.metrics.consumed_records.inc_by(page.count as u64);
