@@ -277,7 +277,7 @@ mod tests {
             let mut sent = InputProgress { records: 10, last_line: 10 };
             let error = sent.advance(&lines, &BTreeMap::from([(0, first), (1, second)])).err();
             assert_eq!(error.is_some(), sent.records < 16);
-            let text = error.map(|it| it.to_string()).unwrap_or_default();
+            let text = error.map_or_default(|it| it.to_string());
             let further =
                 text.split_once("up to line ").map(|(_, it)| it[..2].parse::<u64>().unwrap());
             assert_eq!((sent.records, sent.last_line, further), expected, "{text}");

@@ -59,12 +59,17 @@ impl ListMemory {
         principal: &Principal,
         extent: Extent,
     ) -> Result<FairPermit, OverCapacity> {
+        Ok(self.pool.acquire(Account::from(principal), self.needed(extent)?).await)
+    }
+
+    /// The memory of a request, unless it can never fit.
+    pub(crate) fn needed(&self, extent: Extent) -> Result<usize, OverCapacity> {
         let needed = (extent.memory.saturating_mul(BYTES_PER_DECODED_BYTE))
             .saturating_add(extent.entries.saturating_mul(BYTES_PER_ENTRY));
         if needed > self.capacity {
             return Err(OverCapacity { needed, capacity: self.capacity });
         }
-        Ok(self.pool.acquire(Account::from(principal), needed).await)
+        Ok(needed)
     }
 
     /// The limit for a response that can be far larger than its request and the node's state.

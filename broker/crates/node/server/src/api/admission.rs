@@ -24,7 +24,7 @@ impl Call {
             Err(BadRequest::Decode(DecodeError::OverBudget { .. })) => {}
             decoded => return decoded,
         }
-        if self.is_from_node() {
+        if self.context.is_inter_node() && self.context.has_cluster_action() {
             return self.decode_within(Decoder::default_budget(self.frame_bytes));
         }
         let extent = self.count::<R>()?;
@@ -53,6 +53,10 @@ impl Call {
             // The forwarding broker has reserved memory, and its connection must not pause.
             return Ok(());
         }
+        if self.may_be_from_node() {
+            let needed = ctx.security().list_memory.needed(extent);
+            return needed.map(drop).map_err(|it| self.excessive(it.into()));
+        }
         let reserved = ctx.security().list_memory.reserve(&ctx.principal, extent);
         let permit = backpressure::apply(reserved).await.map_err(|it| self.excessive(it.into()))?;
         // These pass their lists to the group, and then wait for members that may need the memory.
@@ -61,20 +65,14 @@ impl Call {
         Ok(())
     }
 
-    /// Whether a principal with `ClusterAction` sent the request to a listener for nodes. If that
-    /// is the only listener, clients may have the permission too, so the request must also be of a
-    /// kind that brokers send with long lists.
-    fn is_from_node(&self) -> bool {
+    /// Whether a node may have sent this to an inter-broker listener that clients share. Clients
+    /// may have `ClusterAction` too, so such a request does not wait, but keeps its limits.
+    fn may_be_from_node(&self) -> bool {
         let ctx = &self.context;
-        if ctx.is_inter_node() {
-            return ctx.has_cluster_action();
-        }
-        if ctx.connection.listener != ctx.node().http_apis.inter_broker_listener
-            || !ctx.has_cluster_action()
-        {
-            return false;
-        }
-        ctx.key != ApiKey::DescribeConfigs && is_inter_broker(ctx.key, ctx.version, &self.body)
+        ctx.connection.listener == ctx.node().http_apis.inter_broker_listener
+            && ctx.has_cluster_action()
+            && ctx.key != ApiKey::DescribeConfigs
+            && is_inter_broker(ctx.key, ctx.version, &self.body)
     }
 }
 

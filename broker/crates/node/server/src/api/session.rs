@@ -237,21 +237,25 @@ impl Session for ClientSession {
     }
 
     fn is_node(&self) -> bool {
+        let Some(principal) = self.authenticated() else { return false };
         let connection = &self.connection;
-        // If everybody has the permission, only its requests can show that a peer replicates.
-        let is_identified = || {
-            self.registration.get().is_some_and(|it| it.login.is_node())
-                || !self.has_cluster_action(&Principal::user(""))
+        let is_node = if connection.is_internal {
+            // Brokers fetch like consumers too, so requests count only against anonymous peers.
+            connection.role == ListenerRole::Controller
+                || principal != Principal::anonymous()
+                || !self.state.is_client()
+        } else {
+            // If everybody has the permission, only its requests can show that a peer replicates.
+            connection.listener == self.node.http_apis.inter_broker_listener
+                && !self.state.is_client()
+                && (self.registration.get().is_some_and(|it| it.login.is_node())
+                    || !self.has_cluster_action(&Principal::user("")))
         };
-        let is_for_nodes = connection.is_internal
-            || (connection.listener == self.node.http_apis.inter_broker_listener
-                && is_identified());
-        is_for_nodes
-            && (connection.role == ListenerRole::Controller || !self.state.is_client())
+        is_node
             && self.meter.is_some()
             && !self.is_delegated()
             && self.tenant().is_none()
-            && self.authenticated().is_some_and(|it| self.has_cluster_action(&it))
+            && self.has_cluster_action(&principal)
     }
 
     fn has_large_response(&self, frame: &Bytes) -> bool {
@@ -384,9 +388,10 @@ fn is_inter_broker(frame: &Bytes) -> bool {
         .is_ok_and(|it| admission::is_inter_broker(it.api_key, it.api_version, &body))
 }
 
-/// Whether the API can have a large response, and brokers do not call it on each other.
+/// Whether the API can have large requests or responses, and is not part of brokers' own work.
 fn is_only_for_clients(key: ApiKey) -> bool {
-    key == ApiKey::ShareFetch || (queries::is_read_only(key) && !is_sent_by_brokers(key, 0))
+    matches!(key, ApiKey::Produce | ApiKey::ShareFetch)
+        || (queries::is_read_only(key) && !is_sent_by_brokers(key, 0))
 }
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch

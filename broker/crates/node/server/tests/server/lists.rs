@@ -203,6 +203,8 @@ async fn counts_do_not_apply_to_authorized_nodes() {
     let broker = start(256, &[]).await;
     let response = LocalClient::new(&broker.node, internal()).call(12, &request).await;
     assert_eq!(response.responses[0].partitions.len(), STATED + 1);
+    let shared = broker.local("SHARED", ListenerRole::Broker);
+    assert!(refusal(&shared, 12, &request).await.contains("in one list"));
 
     let broker = builder(256, true).start(&[]).await;
     broker.node.security.authorizer.apply(&broker.node.cluster.image.load().acls);

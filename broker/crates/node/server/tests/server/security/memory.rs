@@ -48,9 +48,12 @@ async fn recognizes_nodes_by_listener_and_authorization() {
 }
 
 #[tokio::test]
-async fn consumers_and_admin_tools_are_clients_on_the_inter_broker_listener() {
+async fn anonymous_consumers_and_admin_tools_are_clients_on_the_inter_broker_listener() {
     let broker = start(false).await;
-    let [consumer, tool] = ["consumer", "tool"].map(|it| connect(&broker, it, "NODES", true));
+    let [consumer, tool, peer] =
+        ["ANONYMOUS", "ANONYMOUS", "broker"].map(|it| connect(&broker, it, "NODES", true));
+    peer.call(12, &requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)])).await;
+    assert!(peer.0.is_node());
     assert!(consumer.0.is_node() && tool.0.is_node());
     assert!(!connect(&broker, "unknown", "NODES", false).0.is_node());
     consumer.call(12, &requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)])).await;
