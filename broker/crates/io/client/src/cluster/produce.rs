@@ -115,10 +115,15 @@ impl Producer<'_> {
         let rejected_bytes = self.rejected_bytes.load(Ordering::Relaxed);
         group.retain_mut(|queue| queue.prepare(may_start, rejected_bytes));
         let mut groups = self.route(group).await;
-        if let [(Some(leader), group)] = groups.as_mut_slice() {
+        if groups.len() == 1
+            && let Some((Some(leader), group)) = groups.iter_mut().next()
+        {
             self.claim_slots(group).await;
-            self.begin_batches(group).await;
-            self.request(leader, group).await;
+            // The rest follows later, because a request behind a throttled one could time out.
+            let count = fitting(group);
+            self.begin_batches(&mut group[..count]).await;
+            self.request(leader, &mut group[..count]).await;
+            group.rotate_left(count);
         }
         let unfinished = |(_, mut group): (_, Group<'q>)| {
             group.retain(|queue| queue.has_batches());
@@ -140,24 +145,16 @@ impl Producer<'_> {
         false
     }
 
-    /// Divides a group into requests. Partitions without a known leader count a failed attempt.
-    async fn route<'q>(&self, group: Group<'q>) -> Vec<(Option<PeerAddress>, Group<'q>)> {
+    /// Divides a group by leader. Partitions without a known leader count a failed attempt.
+    async fn route<'q>(&self, group: Group<'q>) -> BTreeMap<Option<PeerAddress>, Group<'q>> {
         let started = Instant::now();
         let indexes: Vec<i32> = group.iter().map(|queue| queue.partition.1).collect();
         let leaders = self.client.leaders_of(self.topic, &indexes).await;
-        let (mut groups, mut open) = (Vec::new(), BTreeMap::<_, (usize, Group<'q>)>::new());
+        let mut groups = BTreeMap::<_, Group<'q>>::new();
         for (queue, leader) in group.into_iter().zip(leaders) {
             let leader = leader.map_err(|error| self.on_error(queue, error, started)).ok();
-            let size = if leader.is_some() { queue.batch_bytes() } else { 0 };
-            let (bytes, members) = open.entry(leader.clone()).or_default();
-            if *bytes > 0 && *bytes + size > REQUEST_BYTES {
-                groups.push((leader, std::mem::take(members)));
-                *bytes = 0;
-            }
-            *bytes += size;
-            members.push(queue);
+            groups.entry(leader).or_default().push(queue);
         }
-        groups.extend(open.into_iter().map(|(leader, (_, members))| (leader, members)));
         groups
     }
 
@@ -175,7 +172,7 @@ impl Producer<'_> {
     }
 
     /// Assigns sequence numbers. If no producer ID is available, the new batches fail together.
-    async fn begin_batches(&self, group: &mut Group<'_>) {
+    async fn begin_batches(&self, group: &mut [&mut Queue]) {
         let mut outcome = Ok(());
         for queue in group {
             let Some(claim) = queue.unbegun_claim() else { continue };
@@ -189,7 +186,7 @@ impl Producer<'_> {
         }
     }
 
-    async fn request(&self, leader: &PeerAddress, group: &mut Group<'_>) {
+    async fn request(&self, leader: &PeerAddress, group: &mut [&mut Queue]) {
         let (mut sent, mut partition_data) = (Vec::new(), Vec::new());
         for queue in group {
             if let records @ Some(_) = queue.records() {
@@ -237,4 +234,15 @@ impl Producer<'_> {
         }
         queue.on_error(error, started);
     }
+}
+
+/// The number of partitions, from the first on, whose next batches share a request.
+fn fitting(group: &[&mut Queue]) -> usize {
+    let mut bytes = 0;
+    let fits = |queue: &&&mut Queue| {
+        let is_first = bytes == 0;
+        bytes += queue.batch_bytes();
+        is_first || bytes <= REQUEST_BYTES
+    };
+    group.iter().take_while(fits).count()
 }

@@ -226,6 +226,8 @@ impl Queue {
         let deadline = *attempts.deadline.get_or_insert(started + RETRY_TIMEOUT);
         if should_split {
             attempts.is_split_in_doubt = attempts.in_doubt > 0;
+            // Otherwise the parts are new batches.
+            attempts.deadline = attempts.deadline.filter(|_| attempts.is_split_in_doubt);
             return;
         }
         attempts.needs_backoff = true;

@@ -166,15 +166,15 @@ async fn sends_one_request_per_leader() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bounds_the_size_of_requests() {
-    let (mock, client) = Leaders::start(&[1; 4]);
+async fn bounds_the_size_of_requests_and_waits_out_each_throttle() {
+    let ((mock, client), started) = (Leaders::start(&[1; 4]), Instant::now());
+    mock.state().throttle_time_ms = 60_000;
     let sized =
         |(index, kib): (i32, usize)| (index, vec![batch(Codec::None, [vec![0; kib << 10]])]);
     let all = (0..).zip([500, 500, 1500, 1]).map(sized).collect();
     client.producer("t", Delivery::All).send(all).await;
-    let mut requests = mock.requests();
-    requests.sort();
-    assert_eq!(requests, ["b1 [0, 1]", "b1 [2]", "b1 [3]"]);
+    assert_eq!(mock.requests(), ["b1 [0, 1]", "b1 [2]", "b1 [3]"]);
+    assert_eq!(started.elapsed(), 120 * SECOND);
 }
 
 #[tokio::test(start_paused = true)]
@@ -224,6 +224,16 @@ async fn splits_large_batches_and_remembers_the_limit() {
         assert_eq!(mock.log(0), vec![expected.join(" "); 3].join(" "));
         assert!(rejections[0] > 0 && rejections[2] == 0, "{rejections:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn starts_no_part_of_a_split_batch_once_the_caller_has_stopped() {
+    let (mock, client) = Leaders::start(&[1]);
+    mock.state().max_bytes = Some(100);
+    let (producer, may_start) =
+        (client.producer("t", Delivery::All), || mock.state().too_large == 0);
+    let produced = producer.send_while(batches(1, &["abcdefghijklmnop"]), &may_start).await;
+    assert_eq!((counts(&produced[&0]), mock.requests().len()), ((0, None), 1));
 }
 
 #[tokio::test(start_paused = true)]
