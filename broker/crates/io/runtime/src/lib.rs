@@ -15,6 +15,7 @@ pub mod fair;
 mod handoff;
 pub mod loggers;
 pub mod machine;
+mod memory;
 pub mod network;
 pub mod writes;
 

@@ -5,7 +5,6 @@
 //! its randomness is seeded, and a crash aborts all its tasks.
 
 mod cpu_request;
-mod memory;
 
 use std::fmt::{self, Debug, Formatter};
 use std::future::{Future, poll_fn};
@@ -25,7 +24,7 @@ use tokio::task::{AbortHandle, JoinHandle};
 use crate::clock::{Clock, SystemClock};
 use crate::loggers::Loggers;
 use crate::network::{Dialer, Network, TcpDialer, TcpNetwork};
-use crate::{Unpoisoned, handoff};
+use crate::{Unpoisoned, handoff, memory};
 
 /// The environment variable that overrides the number of Tokio's worker threads.
 pub const WORKERS_VARIABLE: &str = "TOKIO_WORKER_THREADS";

@@ -4,7 +4,7 @@ use std::mem::size_of;
 
 use bytes::Bytes;
 
-use crate::{DecodeError, Message, Value, Version, varint};
+use crate::{DecodeError, varint};
 
 /// Bytes of memory that decoding may allocate for each byte of the frame.
 const MEMORY_PER_BYTE: usize = 4;
@@ -77,20 +77,15 @@ impl Decoder {
         Self { budget, ..self }
     }
 
-    /// Measures the next message, without consuming it or allocating its lists. Also returns the
-    /// message with all lists empty.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the input is malformed, or as soon as the lists exceed `entries_max` in total.
-    pub fn outline<M: Message>(
+    /// Runs `read` on a copy that counts the entries of lists, and discards them.
+    pub(crate) fn measure<T>(
         &self,
-        version: i16,
         entries_max: usize,
-    ) -> Result<(M, Extent), DecodeError> {
+        read: impl FnOnce(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<(T, Extent), DecodeError> {
         let outline = Some(Outline { entries_max, entries: 0, longest: 0 });
         let mut decoder = Self { budget: usize::MAX, outline, ..self.clone() };
-        let message = M::decode(&mut decoder, version)?;
+        let message = read(&mut decoder)?;
         let (entries, longest) = decoder.outline.map_or((0, 0), |it| (it.entries, it.longest));
         Ok((message, Extent { entries, longest, memory: usize::MAX - decoder.budget }))
     }
@@ -178,17 +173,18 @@ impl Decoder {
         Ok(text)
     }
 
-    /// Reads the `length` entries of a list.
-    pub(crate) fn list<T: Value>(
+    /// Reads the `length` entries of a list, each of at least `min_size` bytes.
+    pub(crate) fn list<T>(
         &mut self,
         length: usize,
-        version: Version,
+        min_size: usize,
+        read: impl Fn(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
-        self.charge_list(length, T::MIN_SIZE, size_of::<T>())?;
+        self.charge_list(length, min_size, size_of::<T>())?;
         let is_kept = self.outline.is_none();
         let mut values = Vec::with_capacity(if is_kept { length } else { 0 });
         for _ in 0..length {
-            let value = T::read(self, version)?;
+            let value = read(self)?;
             if is_kept {
                 values.push(value);
             }

@@ -1,7 +1,8 @@
 //! Messages.
 
 use crate::{
-    ApiKey, DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Value, Version, VersionRange,
+    ApiKey, DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Extent, Value, Version,
+    VersionRange,
 };
 
 /// A top-level versioned struct on the wire or in a record. Implemented by `#[derive(Message)]`.
@@ -55,6 +56,22 @@ pub trait Message: Value {
             return Err(EncodeError::Version { message: Self::NAME, version: number });
         }
         self.write(encoder, Self::version(number))
+    }
+}
+
+impl Decoder {
+    /// Measures the next message, without consuming it or allocating its lists. Also returns the
+    /// message with all lists empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is malformed, or as soon as the lists exceed `entries_max` in total.
+    pub fn outline<M: Message>(
+        &self,
+        version: i16,
+        entries_max: usize,
+    ) -> Result<(M, Extent), DecodeError> {
+        self.measure(entries_max, |decoder| M::decode(decoder, version))
     }
 }
 

@@ -250,7 +250,8 @@ impl<T: Value> Value for Vec<T> {
 
 impl<T: Value> Nullable for Vec<T> {
     fn read_nullable(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError> {
-        d.length(version.flexible)?.map(|length| d.list(length, version)).transpose()
+        let Some(length) = d.length(version.flexible)? else { return Ok(None) };
+        d.list(length, T::MIN_SIZE, |d| T::read(d, version)).map(Some)
     }
 
     fn write_nullable(

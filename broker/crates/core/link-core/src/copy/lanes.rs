@@ -78,8 +78,8 @@ mod tests {
     #[test]
     fn pauses_only_above_the_average_rate() {
         let mut pace = Pace::default();
-        for now_ms in (0..1_000).step_by(25) {
-            assert_eq!([now_ms; 10].map(|ms| pace.pause_ms(ms)), [0; 10]);
+        for burst_ms in (0..1_000).step_by(25) {
+            assert_eq!([burst_ms; 10].map(|ms| pace.pause_ms(ms)), [0; 10]);
         }
         let (mut now_ms, mut fetches) = (60_000, 0);
         while now_ms < 61_000 {

@@ -18,7 +18,7 @@ const BACKLOG: i32 = 1024;
 /// buffers count towards the memory limit of a container.
 #[cfg(target_os = "linux")]
 fn unsent_max() -> u32 {
-    let scaled = crate::machine::memory_bytes().unwrap_or(usize::MAX) / 4096;
+    let scaled = crate::memory::limit().unwrap_or(usize::MAX) / 4096;
     scaled.clamp(64 << 10, 256 << 10) as u32
 }
 
