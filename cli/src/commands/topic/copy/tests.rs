@@ -9,6 +9,7 @@ use barnabas_wire::api::describe_configs::DescribeConfigsResult;
 use barnabas_wire::api::fetch::{AbortedTransaction, FetchableTopicResponse, PartitionData};
 use barnabas_wire::api::list_offsets::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use barnabas_wire::api::metadata::{MetadataResponseBroker, MetadataResponsePartition};
+use barnabas_wire::api::produce::{PartitionProduceResponse, TopicProduceResponse};
 use barnabas_wire::api::{
     ApiVersionsResponse, DescribeConfigsRequest, DescribeConfigsResponse, FetchResponse,
     ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse, ProduceRequest,
@@ -79,7 +80,11 @@ impl Broker {
                         request.topic_data.into_iter().flat_map(|it| it.partition_data);
                     let batches = partitions.filter_map(|partition| partition.records);
                     self.sent.lock().unpoisoned().extend(batches);
-                    encode_response(key, version, id, &ProduceResponse::default())
+                    // Acknowledges partition 0.
+                    let partition_responses = vec![PartitionProduceResponse::default()];
+                    let topic = TopicProduceResponse { partition_responses, ..Default::default() };
+                    let response = ProduceResponse { responses: vec![topic], ..Default::default() };
+                    encode_response(key, version, id, &response)
                 }
             };
             stream.write_all(&response.unwrap().bytes).await.unwrap();
