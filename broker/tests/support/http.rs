@@ -25,7 +25,7 @@ pub(crate) fn send(
     exchange(address, &request)
 }
 
-fn exchange(address: SocketAddr, request: &str) -> io::Result<String> {
+pub(crate) fn exchange(address: SocketAddr, request: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(request.as_bytes())?;

@@ -18,7 +18,13 @@ fn rest_produce_sends_one_request_and_sees_new_partitions() {
     let produce = |partitions: &[i32]| {
         let records = partitions.iter().map(|it| json!({"partition": it, "value": "AA=="}));
         let body = json!({"records": records.collect::<Value>()}).to_string();
-        let response = http::send(proxy, "POST /topics/t", "", &body).unwrap();
+        let request = format!(
+            "POST /topics/t HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
+             Content-Type: application/vnd.kafka.binary.v2+json\r\n\
+             Content-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        let response = http::exchange(proxy, &request).unwrap();
         let body: Value = response.split_once("\r\n\r\n").unwrap().1.parse().unwrap();
         let results = body["offsets"].as_array().unwrap_or_else(|| panic!("{response}"));
         results.iter().map(|it| json!([it["partition"], it["offset"]])).collect::<Value>()

@@ -41,6 +41,7 @@ async fn recognizes_nodes_by_listener_and_authorization() {
     ] {
         let broker = start(has_authorizer).await;
         let client = connect(&broker, user, listener, is_dedicated);
+        client.0.admit().unwrap();
         client.call(12, &fetch).await;
         let case = (has_authorizer, user, listener, is_dedicated);
         assert_eq!(client.0.is_node(), is_node, "{case:?}");
