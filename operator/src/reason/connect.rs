@@ -121,10 +121,10 @@ reasons! {
             "Check the KafkaCluster.";
         ConfigsNotCopied:
             "A target topic keeps less than its source, cannot be created, or has a source whose \
-             configs cannot be read. The mirror is `Stalled`, and does not begin to copy a topic \
-             that could lose records.",
-            "Set the configs in the message, or grant `DescribeConfigs`. Copy again what the \
-             target has deleted.";
+             configs cannot be read or whose name ends in `heartbeats`. The mirror is `Stalled`, \
+             and does not begin to copy a topic that could lose records.",
+            "Set the configs in the message, grant `DescribeConfigs`, or exclude the topic. Copy \
+             again what the target has deleted.";
         ShorterRetention:
             "A target topic sets a lower retention than its source.",
             "Raise the retention.";
