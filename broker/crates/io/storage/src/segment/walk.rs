@@ -101,7 +101,7 @@ impl<'a> Walk<'a> {
         let mut crc = Crc32c::default();
         while position < placed.end() {
             let left = usize::try_from(placed.end() - position).unwrap_or(usize::MAX);
-            let bytes = self.bytes_at(position, 1)?;
+            let bytes = self.bytes_at(position, left.min(READ_AHEAD))?;
             let chunk = &bytes[..bytes.len().min(left)];
             if chunk.is_empty() {
                 break;
@@ -126,9 +126,7 @@ impl<'a> Walk<'a> {
             let len = if grows { 2 * self.window.len() } else { 0 };
             match self.fill(position, len.clamp(READ_AHEAD, READ_AHEAD_MAX)) {
                 // The walk may end at a torn batch before it reaches the bad sector.
-                Err(error) if error.is_unreadable() && len > READ_AHEAD => {
-                    self.fill(position, READ_AHEAD)?;
-                }
+                Err(error) if error.is_unreadable() => self.fill(position, wanted)?,
                 filled => filled?,
             }
         }

@@ -102,11 +102,13 @@ fn recovery_reads_many_batches_at_a_time() {
 
 #[test]
 fn recovery_truncates_a_torn_tail_ahead_of_a_bad_sector() {
-    let disk = killed();
-    let size = disk.metadata(&path(0, "log")).unwrap().unwrap().size / 5_000;
-    disk.flip_bit(&path(0, "log"), 2_001 * size - 1, 0);
-    disk.fail_sector(&path(0, "log"), 2_300 * size);
-    assert_eq!(open_sim(&disk, unclean()).end_offset(), 2_000);
+    for distance in [0, 20_000] {
+        let disk = killed();
+        let torn_end = 2_001 * (disk.metadata(&path(0, "log")).unwrap().unwrap().size / 5_000);
+        disk.flip_bit(&path(0, "log"), torn_end - 1, 0);
+        disk.fail_sector(&path(0, "log"), (torn_end + distance).next_multiple_of(4096));
+        assert_eq!(open_sim(&disk, unclean()).end_offset(), 2_000, "{distance}");
+    }
 }
 
 #[test]
