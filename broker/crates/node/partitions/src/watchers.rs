@@ -96,6 +96,11 @@ impl Watched {
         self.watchers.shrink_to_fit();
     }
 
+    /// Whether a reader waits for the end of a transaction.
+    pub(super) fn awaits_marker(&self) -> bool {
+        self.watchers.iter().any(|it| it.bound == FetchBound::LastStable)
+    }
+
     #[cfg(test)]
     pub(super) fn len(&self) -> usize {
         self.watchers.len()

@@ -37,6 +37,13 @@ impl Replica {
         self.can_serve(&core, leader_only) && self.is_unchanged_since(&core, read)
     }
 
+    /// Whether a reader of this leader waits behind a transaction although none is open.
+    #[must_use]
+    pub fn has_stranded_reader(&self) -> bool {
+        let core = self.core();
+        core.0.awaits_marker() && core.is_leader() && self.log.first_unstable_offset().is_none()
+    }
+
     fn can_serve(&self, core: &Partition, leader_only: bool) -> bool {
         (core.is_leader() || !leader_only) && !self.is_retired() && !self.is_offline()
     }

@@ -1,5 +1,5 @@
-//! A fetch session learns of every change to a partition that it skips, and its fetch does not
-//! sleep while it could return records. Clients would only see a longer wait.
+//! A fetch session learns of every change to a partition that it skips, and no fetch sleeps while
+//! it could return records. Clients would only see a longer wait.
 
 use barnabas_partitions::PartitionKey;
 use barnabas_replication::{Partition, SharedSession};
@@ -10,6 +10,15 @@ use super::Finding;
 use crate::history::ViolationKind;
 
 pub(super) fn find_lost(id: i32, node: &Node) -> Option<Finding> {
+    find_in_sessions(id, node).or_else(|| {
+        let mut replicas = node.replicas.partitions.all().into_iter();
+        let key = replicas.find(|it| it.has_stranded_reader())?.key;
+        let text = format!("{key} on {id} has no open transaction, but a fetch waits behind one");
+        Some((ViolationKind::LostWakeUp, text))
+    })
+}
+
+fn find_in_sessions(id: i32, node: &Node) -> Option<Finding> {
     let sessions = node.replicas.sessions.lock().unpoisoned();
     sessions.sessions().find_map(|session| {
         session.with(|session| {
