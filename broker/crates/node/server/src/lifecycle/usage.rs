@@ -181,7 +181,9 @@ impl UsageMeter {
                 continue;
             }
             let logs = (replicas.len() as u64 * brokers).max(1);
-            let slack = max.saturating_sub(expected) / SLACK_SHARE / logs;
+            // Below the limit, idle replicas are always skipped.
+            let slack =
+                (max.saturating_sub(expected) / SLACK_SHARE / logs).max((used < max).into());
             for replica in replicas {
                 consume_budget().await;
                 let appended = replica.inspect(|core| core.ends().bytes.log_end_bytes);
