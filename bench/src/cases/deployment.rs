@@ -47,6 +47,8 @@ pub(super) struct Resources {
     pub has_journal: bool,
     /// Whether each broker's log directory has a volume to itself.
     pub has_own_volumes: bool,
+    /// Whether Barnabas syncs before it acknowledges, as by default.
+    pub has_durable_acks: bool,
     /// Replaces the id that all test clusters share.
     pub cluster_id: Option<&'static str>,
 }
@@ -62,6 +64,7 @@ impl Resources {
         has_http: false,
         has_journal: true,
         has_own_volumes: false,
+        has_durable_acks: true,
         cluster_id: None,
     };
     pub(super) const THREE_BROKERS: Self = Self { brokers: 3, ..Self::ONE_BROKER };
@@ -132,6 +135,9 @@ impl Deployment {
                 let own = Volume::create(resources.volume_gib, resources.has_journal)?;
                 node.append_configs(&[format!("log.dirs={}/data", own.path().display())])?;
                 own_volumes.push(own);
+            }
+            if !resources.has_durable_acks && system.is_barnabas() {
+                node.append_configs(&["barnabas.log.durable.acks=false".to_owned()])?;
             }
             node.append_configs(configs)?;
             if let Some(id) = resources.cluster_id {

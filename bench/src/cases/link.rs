@@ -19,10 +19,11 @@ use crate::measurements::as_f64;
 use crate::report::{CPU, JIT, Metric, Side, files};
 use flow::Flow;
 
-const TARGET: Resources = Resources { volume_gib: 4, ..Resources::ONE_BROKER };
+/// Syncs would hide the lag of copying.
+const BROKER: Resources = Resources { has_durable_acks: false, ..Resources::ONE_BROKER };
+const TARGET: Resources = Resources { volume_gib: 4, ..BROKER };
 /// A cluster cannot link to its own id.
-const SOURCE: Resources =
-    Resources { cluster_id: Some("c291cmNlLW9mLWEtbGluaw"), ..Resources::ONE_BROKER };
+const SOURCE: Resources = Resources { cluster_id: Some("c291cmNlLW9mLWEtbGluaw"), ..BROKER };
 const BYTES_PER_SECOND: f64 = 10e6;
 const WORKLOADS: [(&str, BatchShape); 2] =
     [("10 MB/s in 16 KiB batches", PACED), ("10 MB/s in 64 KiB batches", LARGE)];
