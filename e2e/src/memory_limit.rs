@@ -27,6 +27,7 @@ const LIMIT_MIB: u32 = 256;
 const START_TIMEOUT: Duration = Duration::from_secs(300);
 const SAMPLE_PERIOD: Duration = Duration::from_millis(5);
 const PRODUCE_PAUSE: Duration = Duration::from_millis(20);
+const CONFIGS: &str = "documented configs of all topics";
 /// The name of the trial with all tools and loads.
 const TOGETHER: &str = "together";
 
@@ -46,6 +47,9 @@ pub fn run(cli: &Path, broker: &Path, only: &[String]) -> Result<Tally> {
     let mut tally = Tally::default();
     for tool in TOOLS.iter().filter(|it| is_selected(it.name)) {
         tally.check(tool.name, || trial(&mut cluster, &[], |_| tool.check(cli, address)));
+    }
+    if is_selected(CONFIGS) {
+        tally.check(CONFIGS, || trial(&mut cluster, &[], |_| loads::read_all_configs(address)));
     }
     for load in loads.required.iter().chain(&loads.variants).filter(|it| is_selected(it.name)) {
         tally.check(load.name, || trial(&mut cluster, std::slice::from_ref(load), |_| Ok(())));

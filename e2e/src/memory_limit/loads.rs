@@ -30,6 +30,7 @@ const STALLED_CLIENTS: usize = 400;
 const STALL: Duration = Duration::from_secs(15);
 /// The most entries that a read, a Fetch or a Produce may list.
 const ENTRIES_MAX: i32 = 100_000;
+const CONFIGS_VERSION: i16 = 4;
 const METADATA_VERSION: i16 = 12;
 /// The magic number, and a header that asks for 128 MiB, the most that decoders accept by default.
 const ZSTD_HEADER: [u8; 6] = [0x28, 0xb5, 0x2f, 0xfd, 0, (27 - 10) << 3];
@@ -58,8 +59,10 @@ impl Loads {
         let load = |name, frames| Load { name, frames, is_stalled: false };
         let stalled =
             |name, frame| Load { name, frames: vec![frame; STALLED_CLIENTS], is_stalled: true };
-        let all_configs = describe_configs((0..COUNT).map(|n| format!("t{n}")))?;
-        let repeated_configs = |count| describe_configs((0..count).map(|_| TARGET.to_owned()));
+        let configs = |request| kafka::frame(&request, CONFIGS_VERSION);
+        let all_configs = configs(describe_all_configs())?;
+        let repeated_configs =
+            |count| configs(describe_configs((0..count).map(|_| TARGET.to_owned())));
         let zstd = kafka::produce_request(TARGET, 0, zstd_batch(ZSTD_RECORDS)?);
         let zstd = kafka::frame(&zstd, PRODUCE_VERSION)?;
         let required = vec![
@@ -71,6 +74,7 @@ impl Loads {
             load("CreateTopics of a million topics", vec![create_topics(1_000_000)?]),
             load("zstd batches with the largest window", vec![zstd; ZSTD_CLIENTS]),
             stalled("400 unread Metadata responses", kafka::frame(&metadata(), METADATA_VERSION)?),
+            stalled("400 unread Fetch responses", fetch(BACKLOG, BACKLOG_PARTITIONS)?),
         ];
         let at_limit = vec![
             describe_groups(ENTRIES_MAX)?,
@@ -78,10 +82,7 @@ impl Loads {
             produce(ENTRIES_MAX)?,
             fetch(TARGET, ENTRIES_MAX)?,
         ];
-        let variants = vec![
-            load("requests with 100,000 entries", at_limit),
-            stalled("400 unread Fetch responses", fetch(BACKLOG, BACKLOG_PARTITIONS)?),
-        ];
+        let variants = vec![load("requests with 100,000 entries", at_limit)];
         Ok(Self { required, variants })
     }
 }
@@ -150,16 +151,29 @@ fn metadata() -> MetadataRequest {
     MetadataRequest { topics: None, ..MetadataRequest::default() }
 }
 
-fn describe_configs(topics: impl Iterator<Item = String>) -> Result<Bytes> {
+/// Checks the response to the largest valid request of the loads.
+pub(super) fn read_all_configs(address: &str) -> Result<()> {
+    let request = describe_all_configs();
+    let results = Connection::open(address)?.request(&request, CONFIGS_VERSION)?.results;
+    let documented =
+        results.iter().filter(|it| it.configs.iter().any(|it| it.documentation.is_some()));
+    let names = documented.map(|it| &it.resource_name);
+    ensure!(names.eq(request.resources.iter().map(|it| &it.resource_name)), "topics are missing");
+    Ok(())
+}
+
+fn describe_all_configs() -> DescribeConfigsRequest {
+    describe_configs((0..COUNT).map(|n| format!("t{n}")))
+}
+
+fn describe_configs(topics: impl Iterator<Item = String>) -> DescribeConfigsRequest {
     let resource = |resource_name| DescribeConfigsResource {
         resource_type: 2,
         resource_name,
         configuration_keys: None,
     };
     let resources = topics.map(resource).collect();
-    let request =
-        DescribeConfigsRequest { resources, include_synonyms: true, include_documentation: true };
-    kafka::frame(&request, 4)
+    DescribeConfigsRequest { resources, include_synonyms: true, include_documentation: true }
 }
 
 fn describe_groups(count: i32) -> Result<Bytes> {
