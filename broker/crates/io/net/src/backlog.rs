@@ -160,7 +160,6 @@ impl Backlog {
             Box::new(Blocked { entry: None, since: now, progressed_at: now, position })
         });
         if blocked.entry.as_ref().is_none_or(|it| !Arc::ptr_eq(&it.pool, pool)) {
-            // A later request can show that a supposed node is a client.
             blocked.entry = (!session.is_node()).then(|| pool.enter(session.tenant()));
         }
         let Some(entry) = &blocked.entry else { return false };

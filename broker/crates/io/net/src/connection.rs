@@ -400,7 +400,8 @@ impl Connection {
             if size > max {
                 return Poll::Ready(Err(CloseReason::OverMemory { size, max }));
             }
-            self.grant = MemoryGrant::new(Arc::clone(memory));
+            let is_query = self.session.is_query(self.input.frame_start());
+            self.grant = MemoryGrant::new(Arc::clone(memory)).for_query(is_query);
         }
         if self.grant.poll_take(cx, size, || self.session.principal()).is_pending() {
             self.try_overtake(size);

@@ -51,8 +51,7 @@ impl Connections {
     /// Creates the state with no open connections.
     #[must_use]
     pub fn new(limits: Limits, admitted: ConnectionLimits) -> Self {
-        let headroom = machine::memory_bytes().map(|it| Headroom::new(it, machine::resident_bytes));
-        Self::with_headroom(limits, admitted, headroom)
+        Self::with_headroom(limits, admitted, Headroom::of_process())
     }
 
     pub(super) fn with_headroom(

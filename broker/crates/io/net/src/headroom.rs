@@ -2,11 +2,13 @@
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use barnabas_runtime::machine;
 use tokio::time::Instant;
 
 /// How long a measurement is used.
 const SAMPLE_MS: u64 = 100;
-/// The part of the free memory that each pool gets: requests, query responses and other responses.
+/// The part of the free memory that each pool gets: requests, long lists, query responses and other
+/// responses.
 const SHARE_DIVISOR: usize = 4;
 /// The part of the limit that always counts as free, so that a full node still serves clients.
 const FLOOR_DIVISOR: usize = 16;
@@ -14,8 +16,9 @@ const FLOOR_DIVISOR: usize = 16;
 /// Measures the free memory on demand. What the pools hold on the heap is not free either, so
 /// their shares shrink as they fill, which leaves room to build responses and for the page cache.
 #[derive(Debug)]
-pub(super) struct Headroom {
-    pub(super) limit: usize,
+pub struct Headroom {
+    /// The memory limit in bytes.
+    pub limit: usize,
     resident: fn() -> Option<usize>,
     created: Instant,
     next_sample_ms: AtomicU64,
@@ -23,13 +26,21 @@ pub(super) struct Headroom {
 }
 
 impl Headroom {
+    /// The headroom of this process, if its memory limit is known.
+    #[must_use]
+    pub fn of_process() -> Option<Self> {
+        machine::memory_bytes().map(|limit| Self::new(limit, machine::resident_bytes))
+    }
+
     /// `resident` returns the bytes of the process that the kernel cannot reclaim.
-    pub(super) fn new(limit: usize, resident: fn() -> Option<usize>) -> Self {
+    #[must_use]
+    pub fn new(limit: usize, resident: fn() -> Option<usize>) -> Self {
         let (next_sample_ms, free) = (0.into(), limit.into());
         Self { limit, resident, created: Instant::now(), next_sample_ms, free }
     }
 
-    pub(super) fn free(&self) -> usize {
+    /// The bytes that the process does not use.
+    pub fn free(&self) -> usize {
         let now_ms = u64::try_from(self.created.elapsed().as_millis()).unwrap_or_default();
         if now_ms >= self.next_sample_ms.load(Ordering::Relaxed) {
             self.next_sample_ms.store(now_ms + SAMPLE_MS, Ordering::Relaxed);
@@ -41,7 +52,7 @@ impl Headroom {
     }
 
     /// The bytes that one pool may hold; never 0.
-    pub(super) fn share(&self) -> usize {
+    pub fn share(&self) -> usize {
         (self.free() / SHARE_DIVISOR).max(1)
     }
 }

@@ -37,6 +37,7 @@ pub use connection::{serve, stopped};
 pub use connections::Connections;
 pub use context::{ClientSoftware, ConnectionContext};
 pub use encryption::Encryption;
+pub use headroom::Headroom;
 pub use limits::{ConnectionGate, ConnectionLimits, ConnectionRejection, Limits};
 pub use listener::{BoundListener, ListenerConfig, Listening, bind};
 pub use log_limit::LogRateLimiter;

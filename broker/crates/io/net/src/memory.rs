@@ -20,8 +20,8 @@ pub(super) const UNRESERVED_MAX: usize = barnabas_wire::LARGE_FRAME;
 const UNAUTHENTICATED_UNRESERVED_MAX: usize = 16 << 10;
 /// Size of the separate pool for larger unauthenticated requests, in bytes.
 const UNAUTHENTICATED_POOL_BYTES: usize = 16 << 20;
-/// Largest ordinary request, in bytes; producers send at most 1 MiB by default. Larger requests use
-/// a separate pool, so they cannot block producers by stalling.
+/// Largest ordinary request, in bytes; producers send at most 1 MiB by default. Larger requests and
+/// queries use a separate pool, so they cannot block producers by stalling or waiting.
 const ORDINARY_MAX: usize = 2 << 20;
 /// The part of the ordinary pool that is kept for parties without a reservation.
 const SPARE_DIVISOR: usize = 8;
@@ -118,14 +118,14 @@ impl RequestMemory {
     }
 
     fn take_fast(&self, size: usize) -> Option<Counted<Arc<AtomicUsize>>> {
-        if size > ORDINARY_MAX || self.waiting.load(Ordering::Relaxed) > 0 {
+        if self.waiting.load(Ordering::Relaxed) > 0 {
             return None;
         }
         take(&self.fast_used, self.units(size), self.fast_max)
     }
 
-    fn pool(&self, size: usize) -> &FairSemaphore {
-        if size <= ORDINARY_MAX { &self.ordinary } else { &self.large }
+    fn pool(&self, is_ordinary: bool) -> &FairSemaphore {
+        if is_ordinary { &self.ordinary } else { &self.large }
     }
 }
 
@@ -140,6 +140,7 @@ type Acquire = Pin<Box<dyn Future<Output = FairPermit> + Send>>;
 pub(super) struct MemoryGrant {
     memory: Arc<RequestMemory>,
     state: Reservation,
+    is_query: bool,
 }
 
 enum Reservation {
@@ -159,7 +160,16 @@ enum Reservation {
 
 impl MemoryGrant {
     pub(super) fn new(memory: Arc<RequestMemory>) -> Self {
-        Self { memory, state: Reservation::None }
+        Self { memory, state: Reservation::None, is_query: false }
+    }
+
+    /// A query keeps its reservation while it waits for response memory.
+    pub(super) fn for_query(self, is_query: bool) -> Self {
+        Self { is_query, ..self }
+    }
+
+    fn is_ordinary(&self, size: usize) -> bool {
+        size <= ORDINARY_MAX && !self.is_query
     }
 
     /// Reserves memory for a request of `size` bytes. Idempotent. A request larger than its pool
@@ -174,13 +184,13 @@ impl MemoryGrant {
             return Poll::Ready(());
         }
         if !self.is_waiting() {
-            if let Some(taken) = self.memory.take_fast(size) {
+            let is_ordinary = self.is_ordinary(size);
+            if is_ordinary && let Some(taken) = self.memory.take_fast(size) {
                 self.state = Reservation::Fast { _taken: taken, size };
                 return Poll::Ready(());
             }
-            let waiting =
-                Counted::new(Arc::clone(&self.memory.waiting), usize::from(size <= ORDINARY_MAX));
-            let (pool, units) = (self.memory.pool(size).clone(), self.memory.units(size));
+            let waiting = Counted::new(Arc::clone(&self.memory.waiting), usize::from(is_ordinary));
+            let (pool, units) = (self.memory.pool(is_ordinary).clone(), self.memory.units(size));
             let account = Account::from(&principal().unwrap_or_else(Principal::anonymous));
             let acquire = async move {
                 let _waiting = waiting;
@@ -197,7 +207,7 @@ impl MemoryGrant {
 
     /// Whether [`Self::take_arrived`] applies to a waiting request of `size` bytes.
     pub(super) fn may_overtake(&self, size: usize) -> bool {
-        size <= ORDINARY_MAX.min(self.memory.arrived_max)
+        self.is_ordinary(size) && size <= self.memory.arrived_max
     }
 
     /// Ends the wait of a request whose rest is in the socket buffer, if there is room for those.
@@ -217,8 +227,11 @@ impl MemoryGrant {
     /// Moves the reservation into a new grant, if one is held.
     pub(super) fn split_off(&mut self) -> Option<Self> {
         let state = std::mem::replace(&mut self.state, Reservation::None);
-        matches!(state, Reservation::Held { .. } | Reservation::Fast { .. })
-            .then(|| Self { memory: Arc::clone(&self.memory), state })
+        matches!(state, Reservation::Held { .. } | Reservation::Fast { .. }).then(|| Self {
+            memory: Arc::clone(&self.memory),
+            state,
+            ..*self
+        })
     }
 
     /// Leaves the wait queue while the connection is not reading. The next read queues again.
@@ -238,11 +251,10 @@ impl MemoryGrant {
 
     /// The size of the request, if other connections are waiting for its memory.
     pub(super) fn contended_size(&self) -> Option<usize> {
-        match &self.state {
-            Reservation::Held { size, .. } if self.memory.pool(*size).has_waiters() => Some(*size),
-            Reservation::Fast { size, .. } if self.memory.ordinary.has_waiters() => Some(*size),
-            _ => None,
-        }
+        let (Reservation::Held { size, .. } | Reservation::Fast { size, .. }) = self.state else {
+            return None;
+        };
+        self.memory.pool(self.is_ordinary(size)).has_waiters().then_some(size)
     }
 }
 

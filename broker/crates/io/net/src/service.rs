@@ -58,8 +58,13 @@ pub trait Session: Debug + Send + Sync {
     /// Reports bytes that were written to the connection.
     fn record_sent(&self, _bytes: u64) {}
 
-    /// Whether a request only reads, and its response may be large. Such a query waits while
-    /// clients have not read the responses of others. Its order must not be `Concurrent`.
+    /// Whether the request that starts with these bytes only reads.
+    fn is_query(&self, _start: &[u8]) -> bool {
+        false
+    }
+
+    /// Whether a request is a query whose response may be large. Such a query waits while clients
+    /// have not read the responses of others. Its order must not be `Concurrent`.
     fn has_large_response(&self, _frame: &Bytes) -> bool {
         false
     }

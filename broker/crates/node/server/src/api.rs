@@ -21,6 +21,7 @@ mod http_envelope;
 mod listener_users;
 mod mutations;
 mod patterns;
+mod peer;
 mod queries;
 mod quorum;
 mod reply;

@@ -115,6 +115,11 @@ impl FrameBuffer {
         self.announced_size().ok().flatten()
     }
 
+    /// The bytes of the next frame that have arrived, without its size prefix.
+    pub fn frame_start(&self) -> &[u8] {
+        self.buffer.get(4..).unwrap_or_default()
+    }
+
     /// The spare capacity for the next read.
     pub fn spare_capacity(&mut self) -> impl BufMut {
         let (missing, limit) = match self.announced_size() {

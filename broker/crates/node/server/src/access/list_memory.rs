@@ -2,6 +2,7 @@
 //!
 //! It is separate from the memory of frames, which a request holds while it waits here.
 
+use barnabas_net::Headroom;
 use barnabas_runtime::fair::{Account, FairPermit, FairSemaphore};
 use barnabas_security::Principal;
 use barnabas_wire::Extent;
@@ -11,7 +12,7 @@ use barnabas_wire::Extent;
 const BYTES_PER_DECODED_BYTE: usize = 8;
 /// Added for each entry, because even a partition number gets an entry in the response.
 const BYTES_PER_ENTRY: usize = 96;
-/// Long lists get a quarter of the memory limit beyond this.
+/// Long lists get at most a quarter of the memory limit beyond this.
 const BASE_BYTES: usize = 128 << 20;
 const CAPACITY_DIVISOR: usize = 4;
 const CAPACITY_MIN: usize = 16 << 20;
@@ -23,7 +24,7 @@ const RESPONSE_DIVISOR: usize = 3;
 pub struct ListMemory {
     pool: FairSemaphore,
     capacity: usize,
-    response_bytes_max: usize,
+    headroom: Option<Headroom>,
 }
 
 /// A request needs more than all of the [`ListMemory`].
@@ -40,40 +41,41 @@ pub struct OverCapacity {
 }
 
 impl ListMemory {
-    /// Creates the pool for a node's memory limit in bytes. `None` is unlimited.
+    /// Creates the pool for a node's memory. `None` is unlimited.
     #[must_use]
-    pub fn new(memory_limit: Option<usize>) -> Self {
-        let limit = memory_limit.unwrap_or(usize::MAX);
+    pub fn new(headroom: Option<Headroom>) -> Self {
+        let limit = headroom.as_ref().map_or(usize::MAX, |it| it.limit);
         let capacity = (limit.saturating_sub(BASE_BYTES) / CAPACITY_DIVISOR).max(CAPACITY_MIN);
-        let pool = FairSemaphore::new(capacity, 0);
-        Self { pool, capacity, response_bytes_max: limit / RESPONSE_DIVISOR }
+        Self { pool: FairSemaphore::new(capacity, 0), capacity, headroom }
     }
 
     /// Waits for the memory of a request. Cancel safe.
     ///
     /// # Errors
     ///
-    /// Fails at once if the request can never fit.
+    /// Fails at once if the request exceeds the pool or half of the free memory.
     pub async fn reserve(
         &self,
         principal: &Principal,
         extent: Extent,
     ) -> Result<FairPermit, OverCapacity> {
-        Ok(self.pool.acquire(Account::from(principal), self.needed(extent)?).await)
-    }
-
-    /// The memory of a request, unless it can never fit.
-    pub(crate) fn needed(&self, extent: Extent) -> Result<usize, OverCapacity> {
+        let within = |bytes: fn(&Headroom) -> usize| {
+            self.headroom.as_ref().map_or(usize::MAX, bytes).clamp(CAPACITY_MIN, self.capacity)
+        };
         let needed = (extent.memory.saturating_mul(BYTES_PER_DECODED_BYTE))
             .saturating_add(extent.entries.saturating_mul(BYTES_PER_ENTRY));
-        if needed > self.capacity {
-            return Err(OverCapacity { needed, capacity: self.capacity });
+        let capacity = within(|it| it.free() / 2);
+        if needed > capacity {
+            return Err(OverCapacity { needed, capacity });
         }
-        Ok(needed)
+        // The pool's size is fixed, so requests weigh more instead when memory is short.
+        let units = needed as u128 * self.capacity as u128 / within(Headroom::share) as u128;
+        let units = usize::try_from(units).map_or(self.capacity, |it| it.min(self.capacity));
+        Ok(self.pool.acquire(Account::from(principal), units).await)
     }
 
     /// The limit for a response that can be far larger than its request and the node's state.
     pub(crate) fn response_bytes_max(&self) -> usize {
-        self.response_bytes_max
+        self.headroom.as_ref().map_or(usize::MAX, |it| it.limit) / RESPONSE_DIVISOR
     }
 }

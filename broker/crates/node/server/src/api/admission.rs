@@ -2,11 +2,9 @@
 
 use barnabas_net::ListenerRole;
 use barnabas_runtime::backpressure;
-use barnabas_wire::api::FetchRequest;
 use barnabas_wire::{ApiKey, DecodeError, Decoder, Extent, Request};
 
 use super::call::{BadRequest, Call, Excess};
-use super::context::is_sent_by_brokers;
 
 /// The most entries in one list of a client's request.
 const LIST_MAX: usize = 100_000;
@@ -24,7 +22,7 @@ impl Call {
             Err(BadRequest::Decode(DecodeError::OverBudget { .. })) => {}
             decoded => return decoded,
         }
-        if self.context.is_inter_node() && self.context.has_cluster_action() {
+        if self.context.is_from_node() {
             return self.decode_within(Decoder::default_budget(self.frame_bytes));
         }
         let extent = self.count::<R>()?;
@@ -53,35 +51,11 @@ impl Call {
             // The forwarding broker has reserved memory, and its connection must not pause.
             return Ok(());
         }
-        if self.may_be_from_node() {
-            let needed = ctx.security().list_memory.needed(extent);
-            return needed.map(drop).map_err(|it| self.excessive(it.into()));
-        }
         let reserved = ctx.security().list_memory.reserve(&ctx.principal, extent);
         let permit = backpressure::apply(reserved).await.map_err(|it| self.excessive(it.into()))?;
         // These pass their lists to the group, and then wait for members that may need the memory.
         let is_rebalance = matches!(ctx.key, ApiKey::JoinGroup | ApiKey::SyncGroup);
         self.list_memory = (!is_rebalance).then_some(permit);
         Ok(())
-    }
-
-    /// Whether a node may have sent this to an inter-broker listener that clients share. Clients
-    /// may have `ClusterAction` too, so such a request does not wait, but keeps its limits.
-    fn may_be_from_node(&self) -> bool {
-        let ctx = &self.context;
-        ctx.connection.listener == ctx.node().http_apis.inter_broker_listener
-            && ctx.has_cluster_action()
-            && ctx.key != ApiKey::DescribeConfigs
-            && is_inter_broker(ctx.key, ctx.version, &self.body)
-    }
-}
-
-/// Whether brokers send such a request to each other. Allocates none of its lists.
-pub(super) fn is_inter_broker(key: ApiKey, version: i16, body: &Decoder) -> bool {
-    match key {
-        ApiKey::Envelope => true,
-        ApiKey::Fetch => (body.outline::<FetchRequest>(version, usize::MAX))
-            .is_ok_and(|(it, _)| it.replica_id >= 0 || it.replica_state.replica_id >= 0),
-        key => is_sent_by_brokers(key, version),
     }
 }

@@ -11,6 +11,7 @@ use barnabas_runtime::cpu::Unavailable;
 use barnabas_wire::{ApiKey, RequestHeader};
 
 use super::early_batches::EarlyBatches;
+use super::peer;
 use super::user_controller::{NotControllerFlag, UserController};
 use crate::access::{Operation, Principal, QuotaHandles, Requester, Resource, Usage};
 use crate::audit::AuditContext;
@@ -41,7 +42,6 @@ pub(super) struct ConnectionState {
     fetches: ConnectionFetches,
     early_batches: EarlyBatches,
     has_unacknowledged_records: AtomicBool,
-    is_client: AtomicBool,
     rejects_produce: AtomicBool,
     rejected_bytes: AtomicUsize,
     /// Set by the first request after the client has named its software.
@@ -52,16 +52,6 @@ impl ConnectionState {
     /// The connection's recall state, if the client is librdkafka.
     pub(super) fn recallable_client(&self) -> Option<&Arc<Client>> {
         self.client.get()?.as_ref()
-    }
-
-    /// Records a request that no broker sends. Clients can have the listener and the permissions of
-    /// brokers, but must not be exempt from the limits on memory.
-    pub(super) fn mark_as_client(&self) {
-        self.is_client.store(true, Ordering::Relaxed);
-    }
-
-    pub(super) fn is_client(&self) -> bool {
-        self.is_client.load(Ordering::Relaxed)
     }
 
     /// See [`RequestContext::reject_successors`].
@@ -229,9 +219,11 @@ impl RequestContext {
         quota.min(self.node.connections.response_memory.fetch_bytes_max(self.principal.tenant()))
     }
 
-    /// See [`ConnectionState::mark_as_client`].
-    pub(super) fn mark_as_client(&self) {
-        self.state.mark_as_client();
+    /// See [`peer::is_node`].
+    pub(super) fn is_from_node(&self) -> bool {
+        let client_id = self.client_id.as_deref().unwrap_or_default().as_bytes();
+        !self.is_forwarded
+            && peer::is_node(&self.node, &self.connection, &self.principal, client_id)
     }
 
     /// A limit of the client's tenant.

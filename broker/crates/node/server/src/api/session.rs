@@ -11,6 +11,7 @@ use barnabas_http_api::ConnectionMeter;
 use barnabas_net::{
     BadRequest, ConnectionContext, ListenerRole, Pending, RequestOrder, Service, Session,
 };
+use barnabas_wire::api::FetchRequest;
 use barnabas_wire::{ApiKey, Decoder, RequestHeader};
 use bytes::Bytes;
 use tokio::time::{Instant, sleep_until};
@@ -20,7 +21,7 @@ use super::context::{ConnectionState, is_sent_by_brokers};
 use super::dispatch::{open, start};
 use super::envelope::SIZE;
 use super::http_envelope::{self, Delegation};
-use super::{admission, queries, restore_gate};
+use super::{peer, queries, restore_gate};
 use crate::access::{Principal, Requester, TenantMeter, TooManyConnections};
 use crate::logins::{Identity, Registration};
 use crate::node::Node;
@@ -96,9 +97,6 @@ struct ClientSession {
 impl ClientSession {
     fn serve(&self, principal: &Principal, frame: Bytes) -> Result<Pending, BadRequest> {
         self.record_request(principal, &frame);
-        if queries::key_of(&frame).is_some_and(is_only_for_clients) {
-            self.state.mark_as_client();
-        }
         if let Some(Delegation { connection, .. }) = self.delegation.get() {
             let principal = self.node.security.tenants.identify(connection.principal.clone());
             return Ok(start(&self.node, connection, &principal, &self.state, frame)?);
@@ -237,25 +235,16 @@ impl Session for ClientSession {
     }
 
     fn is_node(&self) -> bool {
-        let Some(principal) = self.authenticated() else { return false };
-        let connection = &self.connection;
-        let is_node = if connection.is_internal {
-            // Brokers fetch like consumers too, so requests count only against anonymous peers.
-            connection.role == ListenerRole::Controller
-                || principal != Principal::anonymous()
-                || !self.state.is_client()
-        } else {
-            // If everybody has the permission, only its requests can show that a peer replicates.
-            connection.listener == self.node.http_apis.inter_broker_listener
-                && !self.state.is_client()
-                && (self.registration.get().is_some_and(|it| it.login.is_node())
-                    || !self.has_cluster_action(&Principal::user("")))
-        };
-        is_node
-            && self.meter.is_some()
-            && !self.is_delegated()
-            && self.tenant().is_none()
-            && self.has_cluster_action(&principal)
+        let registration = self.registration.get().filter(|_| !self.is_delegated());
+        registration.zip(self.authenticated()).is_some_and(|(registration, principal)| {
+            let principal = principal.with_tenant(self.tenant());
+            let client_id = registration.login.client_id();
+            peer::is_node(&self.node, &self.connection, &principal, client_id.as_bytes())
+        })
+    }
+
+    fn is_query(&self, start: &[u8]) -> bool {
+        queries::key_of(start).is_some_and(queries::is_read_only)
     }
 
     fn has_large_response(&self, frame: &Bytes) -> bool {
@@ -382,16 +371,15 @@ fn client_id(frame: &[u8]) -> &[u8] {
     rest.get(..length).unwrap_or_default()
 }
 
+/// Whether brokers send such a request to each other. Allocates none of its lists.
 fn is_inter_broker(frame: &Bytes) -> bool {
     let mut body = Decoder::new(frame.clone());
-    RequestHeader::decode(&mut body)
-        .is_ok_and(|it| admission::is_inter_broker(it.api_key, it.api_version, &body))
-}
-
-/// Whether the API can have large requests or responses, and is not part of brokers' own work.
-fn is_only_for_clients(key: ApiKey) -> bool {
-    matches!(key, ApiKey::Produce | ApiKey::ShareFetch)
-        || (queries::is_read_only(key) && !is_sent_by_brokers(key, 0))
+    RequestHeader::decode(&mut body).is_ok_and(|header| match header.api_key {
+        ApiKey::Envelope => true,
+        ApiKey::Fetch => (body.outline::<FetchRequest>(header.api_version, usize::MAX))
+            .is_ok_and(|(it, _)| it.replica_id >= 0 || it.replica_state.replica_id >= 0),
+        key => is_sent_by_brokers(key, header.api_version),
+    })
 }
 
 /// False for requests that only read, and for long polls, which act before they wait. A ShareFetch

@@ -122,7 +122,7 @@ impl Login {
         self.connection.role == ListenerRole::Controller || self.is_node.load(Relaxed)
     }
 
-    pub(super) fn client_id(&self) -> String {
+    pub(crate) fn client_id(&self) -> String {
         String::from_utf8_lossy(&self.client_id.load()).into_owned()
     }
 

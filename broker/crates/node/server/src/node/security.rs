@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_metadata::LiveConfig;
-use barnabas_runtime::machine;
+use barnabas_net::Headroom;
 
 use crate::access::{
     AllowAll, Authorizer, ClientQuotas, DelegationTokens, LimitedAnonymous, ListMemory, Operation,
@@ -46,7 +46,7 @@ impl Security {
             logins: Arc::default(),
             tenants: Arc::clone(&quotas.tenants),
             quotas: Arc::new(quotas),
-            list_memory: ListMemory::new(machine::memory_bytes()),
+            list_memory: ListMemory::new(Headroom::of_process()),
             sasl: Arc::default(),
             tokens: DelegationTokens::new(config),
             tls: Arc::default(),

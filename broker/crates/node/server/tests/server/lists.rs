@@ -1,7 +1,7 @@
 //! Requests with long lists: their counts and their memory.
 
 use barnabas_metadata::record::MetadataRecord;
-use barnabas_net::{ConnectionContext, ListenerRole};
+use barnabas_net::{ConnectionContext, Headroom, ListenerRole};
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::backpressure;
 use barnabas_runtime::fair::FairPermit;
@@ -10,6 +10,7 @@ use barnabas_server::node::HttpApis;
 use barnabas_storage::SimDisk;
 use barnabas_wire::api::describe_configs::DescribeConfigsResource;
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
+use barnabas_wire::api::produce::PartitionProduceData;
 use barnabas_wire::api::{
     self, DescribeConfigsRequest, DescribeUserScramCredentialsRequest, FetchRequest,
     OffsetFetchRequest,
@@ -34,9 +35,13 @@ async fn start(memory_mib: usize, configs: &[(&str, &str)]) -> Broker {
     builder(memory_mib, false).start(&metadata).await
 }
 
+fn list_memory(limit_mib: usize) -> ListMemory {
+    ListMemory::new(Some(Headroom::new(limit_mib * MIB, || Some(0))))
+}
+
 fn builder(memory_mib: usize, denies: bool) -> Builder<'static> {
     Builder::new(parts()).on_sim_disk(SimDisk::new(1)).customize(move |node| {
-        node.security.list_memory = ListMemory::new(Some(memory_mib * MIB));
+        node.security.list_memory = list_memory(memory_mib);
         node.http_apis = HttpApis::new("SHARED", []);
         if denies {
             node.security.authorizer = deny_by_default();
@@ -92,11 +97,24 @@ fn check_every_list<R: Request + Arbitrary>(memory: &ListMemory) {
 
 #[test]
 fn every_list_fits_into_1_gib_at_the_stated_count() {
-    let memory = ListMemory::new(Some(1024 * MIB));
+    let memory = list_memory(1024);
     macro_rules! visit {
         ($($request:ident)*) => { $(check_every_list::<api::$request>(&memory);)* };
     }
     barnabas_wire::for_each_request!(visit);
+}
+
+#[test]
+fn list_memory_shrinks_with_the_free_memory() {
+    let memory = ListMemory::new(Some(Headroom::new(1024 * MIB, || Some(824 * MIB))));
+    let reserve = |mib: usize| {
+        let extent = Extent { memory: mib * MIB / 8, ..Extent::default() };
+        memory.reserve(&Principal::anonymous(), extent).now_or_never()
+    };
+    assert!(reserve(101).unwrap().unwrap_err().to_string().contains("has 100 MiB"));
+    assert!(reserve(100).unwrap().is_ok());
+    let held: Vec<_> = (0..9).map_while(|_| reserve(20)).collect();
+    assert_eq!(held.len(), 2, "a quarter of the free memory is 50 MiB");
 }
 
 #[tokio::test]
@@ -171,17 +189,14 @@ async fn only_long_lists_of_clients_wait_for_memory() {
     let held = exhaust(&broker).await;
     let (long, client) = (fetch(5_000), client(&broker));
     let replica = FetchRequest { replica_id: 2, ..long.clone() };
-    let shared = broker.local("SHARED", ListenerRole::Broker);
-    let mut waiting =
-        [client.start(12, &long), client.start(12, &replica), shared.start(12, &long)];
+    let [shared, internal] = inter_broker(&broker);
+    let mut waiting = [&client, &shared, &internal].map(|sender| sender.start(12, &replica));
     for pending in &mut waiting {
         let (polled, is_paused) = backpressure::detect(|| pending.as_mut().now_or_never());
         assert!(polled.is_none() && is_paused);
     }
-
-    let internal = LocalClient::new(&broker.node, internal());
     for (sender, request) in [(&client, &fetch(1_000)), (&shared, &replica), (&internal, &long)] {
-        let response = timeout(TIMEOUT, sender.call(12, request)).await.unwrap();
+        let response = timeout(TIMEOUT, sender.call_as_broker(12, request)).await.unwrap().unwrap();
         assert_eq!(response.responses[0].partitions.len(), request.topics[0].partitions.len());
     }
 
@@ -192,27 +207,47 @@ async fn only_long_lists_of_clients_wait_for_memory() {
     assert!(exhaust(&broker).now_or_never().is_some(), "requests should return their memory");
 }
 
-fn internal() -> ConnectionContext {
-    let context = connection(Principal::anonymous(), "INTERNAL", ListenerRole::Broker);
-    ConnectionContext { is_internal: true, ..context }
+/// Anonymous connections to a sole listener, and to one that is dedicated to brokers.
+fn inter_broker(broker: &Broker) -> [LocalClient; 2] {
+    let context = connection(Principal::anonymous(), "SHARED", ListenerRole::Broker);
+    [false, true].map(|is_internal| {
+        LocalClient::new(&broker.node, ConnectionContext { is_internal, ..context.clone() })
+    })
 }
 
 #[tokio::test]
 async fn counts_do_not_apply_to_authorized_nodes() {
     let request = FetchRequest { replica_id: 2, ..fetch(STATED + 1) };
     let broker = start(256, &[]).await;
-    let response = LocalClient::new(&broker.node, internal()).call(12, &request).await;
-    assert_eq!(response.responses[0].partitions.len(), STATED + 1);
-    let shared = broker.local("SHARED", ListenerRole::Broker);
-    assert!(refusal(&shared, 12, &request).await.contains("in one list"));
-
-    let broker = builder(256, true).start(&[]).await;
-    broker.node.security.authorizer.apply(&broker.node.cluster.image.load().acls);
-    for sender in
-        [LocalClient::new(&broker.node, internal()), broker.local("SHARED", ListenerRole::Broker)]
-    {
+    for sender in inter_broker(&broker) {
+        let response = sender.call_as_broker(12, &request).await.unwrap();
+        assert_eq!(response.responses[0].partitions.len(), STATED + 1);
         assert!(refusal(&sender, 12, &request).await.contains("in one list"));
     }
+    let other_listener = client(&broker);
+
+    let denying = builder(256, true).start(&[]).await;
+    denying.node.security.authorizer.apply(&denying.node.cluster.image.load().acls);
+    for sender in inter_broker(&denying).into_iter().chain([other_listener]) {
+        let error = sender.call_as_broker(12, &request).await.map(drop).unwrap_err();
+        assert!(error.to_string().contains("in one list"), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn appends_a_produce_with_the_stated_count() {
+    let broker = start(1024, &[]).await;
+    let record = requests::plain_record(broker.now_ms(), b"");
+    let mut request = requests::produce("t", TOPIC_ID, 0, record);
+    let partitions = &mut request.topic_data[0].partition_data;
+    let first = partitions.remove(0);
+    partitions
+        .extend((0..).take(STATED).map(|index| PartitionProduceData { index, ..first.clone() }));
+    let results = broker.call(9, &request).await.responses.remove(0).partition_responses;
+    let unknown =
+        results.iter().filter(|it| it.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    assert_eq!((results[0].error_code, results[0].base_offset), (ErrorCode::NONE, 0));
+    assert_eq!(unknown.count(), STATED - 1);
 }
 
 #[tokio::test]

@@ -71,6 +71,10 @@ impl Session for Peer {
         false
     }
 
+    fn is_query(&self, start: &[u8]) -> bool {
+        start.first() != Some(&FETCH)
+    }
+
     fn has_large_response(&self, frame: &Bytes) -> bool {
         frame[0] == QUERY
     }
@@ -103,6 +107,14 @@ fn spawn(node: &Arc<Connections>, peer: Peer, stream: Box<dyn Stream>) -> JoinHa
 fn frame(kind: u8, kib: u16) -> Vec<u8> {
     let [high, low] = kib.to_be_bytes();
     frames(&[[kind, high, low]])
+}
+
+/// A request of `size` bytes.
+fn padded(kind: u8, kib: u16, size: usize) -> Vec<u8> {
+    let mut request = frame(kind, kib);
+    request[..4].copy_from_slice(&u32::try_from(size).unwrap().to_be_bytes());
+    request.resize(4 + size, 0);
+    request
 }
 
 struct Client {
@@ -186,6 +198,24 @@ async fn only_large_queries_of_the_stalled_tenant_wait() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn waiting_queries_leave_the_request_memory_to_producers() {
+    let node = node();
+    let _stalled = Client::many(&node, CLIENT, QUERY, 20).await;
+    for _ in 0..20 {
+        let Client { mut stream, .. } = Client::send(&node, CLIENT, SMALL_QUERY, 0).await;
+        tokio::spawn(async move {
+            let _ = stream.write_all(&padded(QUERY, 100, 100 * KIB)).await;
+            wait(60).await;
+        });
+    }
+    wait(1).await;
+    let (mut client, started) = (Client::send(&node, CLIENT, SMALL_QUERY, 0).await, Instant::now());
+    client.stream.write_all(&padded(FETCH, 1, 100 * KIB)).await.unwrap();
+    client.read(1).await;
+    assert_eq!(started.elapsed(), Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
 async fn slow_reader_outlasts_stalled_clients() {
     let node = node();
     let mut reader = Client::send(&node, CLIENT, QUERY, 40).await;
@@ -264,9 +294,7 @@ async fn rejects_clients_requests_that_exceed_the_free_memory() {
     {
         let mut client = Client::send(&node, peer, SMALL_QUERY, 1).await;
         client.read(1).await;
-        let mut request = frame(SMALL_QUERY, 1);
-        request[..4].copy_from_slice(&u32::try_from(size).unwrap().to_be_bytes());
-        request.resize(4 + size, 0);
+        let request = padded(SMALL_QUERY, 1, size);
         assert_eq!(client.stream.write_all(&request).await.is_ok(), is_served, "{size}");
         assert_eq!(client.stream.read_u8().await.is_ok(), is_served, "{size}");
     }

@@ -33,11 +33,8 @@ pub(crate) async fn handle(
         return metadata::handle(&node.cluster, ctx, request).await.into_reply();
     }
     let mut fetch = Fetch::new(node, ctx, &request);
-    if fetch.is_from_client() {
-        ctx.mark_as_client();
-        if ctx.connection.address_limits.admit_client().is_err() {
-            return Reply::silent(true);
-        }
+    if fetch.is_from_client() && ctx.connection.address_limits.admit_client().is_err() {
+        return Reply::silent(true);
     }
     let served = serve(node, ctx, &mut fetch, request).await;
     served.unwrap_or_else(|error| Reply { throttle: Some(fetch.charge(&[])), ..error_reply(error) })

@@ -30,36 +30,27 @@ fn connect(broker: &Broker, user: &str, listener: &str, is_internal: bool) -> Lo
 #[tokio::test]
 async fn recognizes_nodes_by_listener_and_authorization() {
     let fetch = FetchRequest { replica_id: 2, ..requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)]) };
-    for (has_authorizer, user, listener, is_dedicated, is_node) in [
-        (true, "broker", "NODES", true, true),
-        (true, "broker", "NODES", false, true),
-        (true, "broker", "CLIENTS", false, false),
-        (true, "ann", "NODES", true, false),
-        (false, "ann", "NODES", true, true),
-        (false, "broker", "NODES", false, true),
-        (false, "broker", "CLIENTS", false, false),
+    // Whether the peer is a node without a broker's client ID, and with one.
+    for (has_authorizer, user, listener, is_dedicated, expected) in [
+        (true, "broker", "NODES", true, [true, true]),
+        (true, "broker", "NODES", false, [false, true]),
+        (true, "broker", "CLIENTS", false, [false, false]),
+        (true, "ann", "NODES", true, [false, false]),
+        (true, "ann", "NODES", false, [false, false]),
+        (false, "ann", "NODES", true, [true, true]),
+        (false, "ANONYMOUS", "NODES", true, [false, true]),
+        (false, "ANONYMOUS", "NODES", false, [false, true]),
+        (false, "broker", "CLIENTS", false, [false, false]),
     ] {
         let broker = start(has_authorizer).await;
         let client = connect(&broker, user, listener, is_dedicated);
         client.0.admit().unwrap();
         client.call(12, &fetch).await;
+        let is_unnamed_node = client.0.is_node();
+        client.call_as_broker(12, &MetadataRequest::default()).await.unwrap();
         let case = (has_authorizer, user, listener, is_dedicated);
-        assert_eq!(client.0.is_node(), is_node, "{case:?}");
+        assert_eq!([is_unnamed_node, client.0.is_node()], expected, "{case:?}");
     }
-}
-
-#[tokio::test]
-async fn anonymous_consumers_and_admin_tools_are_clients_on_the_inter_broker_listener() {
-    let broker = start(false).await;
-    let [consumer, tool, peer] =
-        ["ANONYMOUS", "ANONYMOUS", "broker"].map(|it| connect(&broker, it, "NODES", true));
-    peer.call(12, &requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)])).await;
-    assert!(peer.0.is_node());
-    assert!(consumer.0.is_node() && tool.0.is_node());
-    assert!(!connect(&broker, "unknown", "NODES", false).0.is_node());
-    consumer.call(12, &requests::fetch(TOPIC, Uuid::ZERO, &[(0, 0)])).await;
-    tool.call(12, &MetadataRequest::default()).await;
-    assert!(!consumer.0.is_node() && !tool.0.is_node());
 }
 
 #[tokio::test]

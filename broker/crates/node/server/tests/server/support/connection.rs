@@ -48,6 +48,16 @@ impl LocalClient {
         Ok((wire::decode::<R>(version, id, outgoing.frame.bytes.slice(4..)), handled))
     }
 
+    /// Like [`Self::call`], with the client ID of a broker.
+    pub(crate) async fn call_as_broker<R: Request>(
+        &self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, BadRequest> {
+        let frame = wire::encode(version, 5, "broker-2", request).slice(4..);
+        Ok(self.exchange::<R>(version, frame).await?.0)
+    }
+
     /// Sends a request without waiting for its handler.
     pub(crate) fn start(&self, version: i16, request: &impl Request) -> Pending {
         self.0.start(frame(version, request)).expect("request should be accepted")
