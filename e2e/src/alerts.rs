@@ -10,7 +10,6 @@ mod handlers;
 mod kubelet;
 mod lag;
 mod metadata;
-mod quotas;
 
 use std::path::Path;
 use std::thread;

@@ -1,6 +1,5 @@
 //! Alerts for abandoned transactions and for a client far over its quota.
 
-use std::iter;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
@@ -10,8 +9,6 @@ use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
-
-use super::quotas;
 
 const TOPIC: &str = "orders";
 /// One coordinator for all transactions.
@@ -45,7 +42,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     }
     prometheus.until_raised("KafkaTransactionsTimeOut")?;
 
-    quotas::set_produce_quotas(&mut client, iter::once(None))?;
+    client.set_produce_quotas("client-id", [None], 1_000.0)?;
     let [short, long] = RECORDS;
     until("a client is throttled", THROTTLE_TIMEOUT, || {
         send(&broker, short)?;

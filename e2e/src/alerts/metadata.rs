@@ -9,8 +9,6 @@ use barnabas_testkit::ports;
 use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 use barnabas_testkit::proxy::Proxy;
 
-use super::quotas;
-
 const ALERT: &str = "KafkaMetadataBehind";
 const END: &str = "kafka_server_raftmetrics_log_end_offset";
 /// Number of metadata records, above the alert threshold.
@@ -41,7 +39,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     drop(proxy);
     let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
-    quotas::set_produce_quotas(&mut Connection::open(&first.bootstrap())?, ids)?;
+    // Each quota writes a metadata record.
+    Connection::open(&first.bootstrap())?.set_produce_quotas("client-id", ids, 1_000.0)?;
     prometheus.until_raised(ALERT)?;
     let _proxy = Proxy::listen(proxy_port, controller)?;
     // The alert would also be absent without the second broker's metrics.

@@ -6,7 +6,7 @@ use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{Connection, batch, now_ms};
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::create_delegation_token::{
     CreatableRenewers, CreateDelegationTokenRequest,
 };
@@ -172,9 +172,7 @@ pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<(
     ];
     let [broker, _] = &mut sides;
     let count = count_acls(broker)? + creations.len();
-    let response = broker.request(&CreateAclsRequest { creations }, NEWEST_ACLS)?;
-    let rejected = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(rejected.is_none(), "failed to create an ACL: {rejected:?}");
+    broker.create_acls(creations)?;
     for side in &mut sides {
         until("all ACLs are applied", PROPAGATION_TIMEOUT, || {
             let applied = count_acls(side)?;

@@ -13,8 +13,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
 use barnabas_testkit::{cache, clients, ensure, fail, ports, process, progress};
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 use serde::Deserialize;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -23,7 +22,6 @@ use super::jvm::Jvm;
 use super::{SETTINGS, SINGLE_BROKER_SETTINGS};
 
 const PASSWORD: &str = "password-of-the-example";
-const CREATE_ACLS_VERSION: i16 = 3;
 
 /// The files of an example.
 pub(crate) struct Project {
@@ -154,10 +152,7 @@ fn create_user(cluster: &Cluster, user: &KafkaUser) -> Result<()> {
     }
     let mut admin = cluster.connect(0)?;
     admin.add_user(ScramMechanism::Sha512, &name, PASSWORD)?;
-    let response = admin.request(&CreateAclsRequest { creations }, CREATE_ACLS_VERSION)?;
-    let rejected = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(rejected.is_none(), "failed to create an ACL: {rejected:?}");
-    Ok(())
+    admin.create_acls(creations)
 }
 
 /// Translates the forms of ACL that the examples use.

@@ -1,14 +1,9 @@
 //! Creates ACLs and users one at a time.
 
 use barnabas_security::sasl::ScramMechanism;
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::alter_client_quotas::{
-    AlterClientQuotasRequest, EntityData, EntryData, OpData,
-};
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 
 pub(super) const PROPERTIES: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -30,22 +25,12 @@ pub(super) fn add_acl(connection: &mut Connection, index: usize) -> Result<()> {
         operation: READ,
         permission_type: ALLOW,
     }];
-    for result in connection.request(&CreateAclsRequest { creations }, 3)?.results {
-        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
-    }
-    Ok(())
+    connection.create_acls(creations)
 }
 
 /// Adds a SCRAM credential and a produce quota.
 pub(super) fn add_user(connection: &mut Connection, index: usize) -> Result<()> {
     let name = format!("user-{index}");
     connection.add_user(ScramMechanism::Sha512, &name, "password")?;
-    let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: Some(name) }];
-    let ops = vec![OpData { key: "producer_byte_rate".to_owned(), value: 1e6, remove: false }];
-    let entries = vec![EntryData { entity, ops }];
-    let request = AlterClientQuotasRequest { entries, validate_only: false };
-    for entry in connection.request(&request, 1)?.entries {
-        ensure!(entry.error_code == ErrorCode::NONE, "failed to set a quota: {entry:?}");
-    }
-    Ok(())
+    connection.set_produce_quotas("user", [Some(name)], 1e6)
 }

@@ -1,10 +1,8 @@
 //! Creates the ACLs of a Strimzi KafkaUser, as its User Operator does.
 
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 use serde_json::Value;
 
 /// The protocol's codes for Strimzi's words.
@@ -44,8 +42,5 @@ pub(super) fn create(connection: &mut Connection, principal: &str, user: &Value)
             });
         }
     }
-    for result in connection.request(&CreateAclsRequest { creations }, 3)?.results {
-        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
-    }
-    Ok(())
+    connection.create_acls(creations)
 }

@@ -1,4 +1,4 @@
-//! Admin requests for topics, configs, group offsets and transactions.
+//! Admin requests for topics, configs, ACLs, quotas, group offsets and transactions.
 
 use std::time::{Duration, Instant};
 
@@ -6,9 +6,13 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
+use barnabas_wire::api::alter_client_quotas::{
+    AlterClientQuotasRequest, EntityData, EntryData, OpData,
+};
 use barnabas_wire::api::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
@@ -41,6 +45,8 @@ const REASSIGN_VERSION: i16 = 0;
 const LIST_OFFSETS_VERSION: i16 = 7;
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 const ALTER_CONFIGS_VERSION: i16 = 1;
+const CREATE_ACLS_VERSION: i16 = 3;
+const ALTER_QUOTAS_VERSION: i16 = 1;
 const FIND_COORDINATOR_VERSION: i16 = 3;
 const OFFSET_COMMIT_VERSION: i16 = 8;
 const OFFSET_FETCH_VERSION: i16 = 8;
@@ -275,6 +281,41 @@ impl Connection {
         for resource in response.responses {
             let code = resource.error_code;
             ensure!(code == ErrorCode::NONE, "setting {name} of {resource_name}: {code:?}");
+        }
+        Ok(())
+    }
+
+    /// Creates ACLs. Brokers may apply them after the response.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker rejects one.
+    pub fn create_acls(&mut self, creations: Vec<AclCreation>) -> Result<()> {
+        for result in self.request(&CreateAclsRequest { creations }, CREATE_ACLS_VERSION)?.results {
+            ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
+        }
+        Ok(())
+    }
+
+    /// Sets `producer_byte_rate` for each `user` or `client-id` in `names`. `None` is the default.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker rejects one.
+    pub fn set_produce_quotas(
+        &mut self,
+        entity_type: &str,
+        names: impl IntoIterator<Item = Option<String>>,
+        bytes_per_second: f64,
+    ) -> Result<()> {
+        let key = "producer_byte_rate";
+        let entries = names.into_iter().map(|entity_name| EntryData {
+            entity: vec![EntityData { entity_type: entity_type.to_owned(), entity_name }],
+            ops: vec![OpData { key: key.to_owned(), value: bytes_per_second, remove: false }],
+        });
+        let request = AlterClientQuotasRequest { entries: entries.collect(), validate_only: false };
+        for entry in self.request(&request, ALTER_QUOTAS_VERSION)?.entries {
+            ensure!(entry.error_code == ErrorCode::NONE, "failed to set a quota: {entry:?}");
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use barnabas_testkit::system::System;
 use barnabas_testkit::{cache, ensure, ports};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::api_versions::ApiVersionsRequest;
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 
 use crate::cases::watchdog;
@@ -180,8 +180,5 @@ fn create_acls(admin: &mut Connection) -> Result<()> {
             permission_type,
         })
     });
-    for result in admin.request(&CreateAclsRequest { creations: creations.collect() }, 3)?.results {
-        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
-    }
-    Ok(())
+    admin.create_acls(creations.collect())
 }
