@@ -120,6 +120,9 @@ fn grow_all(binary: &Path, is_shared: bool) -> Result<Vec<(&'static str, f64)>> 
     let dir = tempfile::tempdir()?;
     let broker = Broker::start(binary, dir.path(), &access::PROPERTIES)?;
     let mut connection = Connection::open(&broker.bootstrap())?;
+    // Keeps the startup and the first use of each code path out of the measurement.
+    access::add_acl(&mut connection, ACLS)?;
+    access::add_user(&mut connection, USERS)?;
     sizes.push(grow(&broker, "ACLs", ACLS, |index| access::add_acl(&mut connection, index))?);
     sizes.push(grow(&broker, "users with a quota", USERS, |index| {
         access::add_user(&mut connection, index)
