@@ -47,9 +47,9 @@ pub fn name(out: &mut Vec<u8>, name: &str) {
     out.push(b':');
 }
 
-/// Converts a buffer of JSON to a string.
+/// Converts a buffer of JSON to a string. The writers append only UTF-8, so nothing is replaced.
 pub fn into_string(out: Vec<u8>) -> String {
-    String::from_utf8(out).unwrap_or_else(|it| String::from_utf8_lossy(it.as_bytes()).into_owned())
+    String::from_utf8_lossy_owned(out)
 }
 
 pub(crate) fn boolean(out: &mut Vec<u8>, value: bool) {
