@@ -6,6 +6,8 @@ mod options;
 mod page;
 mod reader;
 mod stateless;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use fetcher::Fetcher;
 pub(crate) use options::{ReadOptions, isolation};
