@@ -235,6 +235,9 @@ const QUEUE: &[Scenario] = &[
     Scenario { name: "zone-failure", isolation: Isolation::ALONE, run: zone_failure::run },
 ];
 
+/// The scenario with 20,000 resources, whose namespace takes minutes to remove.
+const LARGEST: &str = "operator-capacity-large";
+
 /// Slow scenarios that run only when named.
 const LONG: &[Scenario] = &[
     Scenario { name: "user-scalability", isolation: Isolation::ALONE, run: user_scalability::run },
@@ -242,6 +245,7 @@ const LONG: &[Scenario] = &[
     Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
     Scenario { name: "team-limits", isolation: Isolation::ALONE, run: team_limits::run },
     Scenario { name: "small-volumes", isolation: Isolation::ALONE, run: small_volumes::run },
+    Scenario { name: LARGEST, isolation: Isolation::ALONE, run: operator_capacity::large },
 ];
 
 /// Scaling, rebalancing, rollouts and capacity. They run in the `day-2` stage, or when named.
@@ -584,8 +588,9 @@ fn clean_up(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Waits until a namespace is gone.
 fn await_removal(kubernetes: &Kubernetes, namespace: &str) -> Result<()> {
+    let timeout = if namespace == LARGEST { "--timeout=1800s" } else { "--timeout=180s" };
     let namespace = format!("namespace/{namespace}");
-    kubernetes.kubectl(&["wait", &namespace, "--for=delete", "--timeout=180s"]).map(|_| ())
+    kubernetes.kubectl(&["wait", &namespace, "--for=delete", timeout]).map(|_| ())
 }
 
 /// Returns the operator's last log lines about a scenario, or the log tail if there are none.

@@ -1,4 +1,4 @@
-//! Measures the operator with 5,000 KafkaTopics and 1,000 KafkaUsers on three brokers. Fails if it
+//! Measures the operator with thousands of KafkaTopics and KafkaUsers on three brokers. Fails if it
 //! does not stay within the chart's default memory limit.
 
 use std::collections::BTreeMap;
@@ -7,46 +7,89 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::usage::{self, PeakRss};
-use barnabas_testkit::{ensure, repository};
+use barnabas_testkit::{deployment, ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
+use crate::scenario::context::{Fixture, NO_DNS_WAIT, READY_TIMEOUT, cluster_with};
 use crate::scenario::user_scalability::{self, CLUSTER, LISTENERS};
 use crate::scenario::{bulk, operator};
 
 const POOLS: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
-const TOPICS: u32 = 5_000;
-const USERS: u32 = 1_000;
+const USUAL: Size = Size { topics: 5_000, users: 1_000, times_edits: false };
+const LARGE: Size = Size { topics: 10_000, users: 10_000, times_edits: true };
+/// Lets an operator that exceeds the default limit survive, so that its peak can be measured.
+const RAISED_LIMIT: &str = "resources.limits.memory=1Gi";
 /// Time for the last writes and the first resyncs, before the operator counts as at rest.
 const SETTLING: Duration = Duration::from_secs(60);
 /// Long enough for several paced resyncs.
 const REST: Duration = Duration::from_secs(120);
 
+#[derive(Clone, Copy)]
+struct Size {
+    topics: u32,
+    users: u32,
+    times_edits: bool,
+}
+
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    measure(fixture, USUAL)
+}
+
+/// The limit stays raised until the next installation, because the operator still has to release
+/// all resources after the scenario.
+pub(super) fn large(fixture: &Fixture<'_>) -> Result<()> {
+    deployment::install(&fixture.kubernetes, &[NO_DNS_WAIT, RAISED_LIMIT])?;
+    operator::await_leader(fixture)?;
+    measure(fixture, LARGE)
+}
+
+/// Prints each figure as soon as it is known, so that a later failure does not lose it.
+fn measure(fixture: &Fixture<'_>, size: Size) -> Result<()> {
     fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let pid = operator_pid(fixture).context("no operator runs")?;
-    let peak = PeakRss::watch(pid);
-    let topics_s = create_topics(fixture, 0..TOPICS)?;
-    let users_s = user_scalability::create(fixture, 0..USERS)?;
+    let (peak, cpu_at_start) = (PeakRss::watch(pid), usage::cpu_seconds(pid)?);
+    let topics_s = create_topics(fixture, 0..size.topics)?;
+    let cpu_after_topics = usage::cpu_seconds(pid)?;
+    report(fixture, &format!("{} topics at once, all Ready", size.topics), topics_s, "s");
+    report(fixture, "CPU time for them", cpu_after_topics - cpu_at_start, "s");
+    report(fixture, "resident memory with them", usage::resident_mib(pid)?, "MiB");
+    let users_s = user_scalability::create(fixture, 0..size.users)?;
+    report(fixture, &format!("then {} users, all Ready", size.users), users_s, "s");
+    report(fixture, "CPU time for them", usage::cpu_seconds(pid)? - cpu_after_topics, "s");
     std::thread::sleep(SETTLING);
-    let millicores = measure_cpu(pid)?;
-    let (resident_mib, peak_mib) = (usage::resident_mib(pid)?, peak.mib());
-    let (restart_s, restart_mib) = measure_restart(fixture, pid)?;
-    for (what, value, unit) in [
-        ("5,000 topics at once, all Ready", topics_s, "s"),
-        ("then 1,000 users, all Ready", users_s, "s"),
-        ("CPU at rest", millicores, "millicores"),
-        ("resident memory at rest", resident_mib, "MiB"),
-        ("peak resident memory", peak_mib, "MiB"),
-        ("restart to a new topic and user", restart_s, "s"),
-        ("peak resident memory after it", restart_mib, "MiB"),
-    ] {
-        fixture.log(&format!("{what:<36} {value:>8.1} {unit}"));
+    report(fixture, "CPU at rest", measure_cpu(pid)?, "millicores");
+    report(fixture, "resident memory at rest", usage::resident_mib(pid)?, "MiB");
+    if size.times_edits {
+        measure_edits(fixture)?;
     }
-    let (used, limit) = (peak_mib.max(restart_mib), default_limit_mib()?);
+    let (peak_mib, limit) = (peak.mib(), default_limit_mib()?);
+    report(fixture, "peak resident memory", peak_mib, "MiB");
+    report(fixture, "the chart's default memory limit", limit, "MiB");
+    let (restart_s, restart_mib) = measure_restart(fixture, pid, size)?;
+    report(fixture, "restart to a new topic and user", restart_s, "s");
+    report(fixture, "peak resident memory after it", restart_mib, "MiB");
+    let used = peak_mib.max(restart_mib);
     ensure!(used <= limit, "the operator takes {used:.0} MiB, and the chart allows {limit}");
     Ok(())
+}
+
+fn report(fixture: &Fixture<'_>, what: &str, value: f64, unit: &str) {
+    fixture.log(&format!("{what:<36} {value:>8.1} {unit}"));
+}
+
+fn measure_edits(fixture: &Fixture<'_>) -> Result<()> {
+    let spec = |number: i64| json!({"config": {"retention.ms": 7_200_000 + number}});
+    let topic = bulk::edit(fixture, "KafkaTopic", &topic_name(0), spec)?;
+    for (kind, (median, p99)) in [("topic", topic), ("user", user_scalability::change(fixture)?)] {
+        report(fixture, &format!("{kind} edit to Ready, median"), median * 1e3, "ms");
+        report(fixture, &format!("{kind} edit to Ready, p99"), p99 * 1e3, "ms");
+    }
+    Ok(())
+}
+
+fn topic_name(number: u32) -> String {
+    format!("topic{number:05}")
 }
 
 fn create_topics(fixture: &Fixture<'_>, numbers: Range<u32>) -> Result<f64> {
@@ -57,7 +100,7 @@ fn create_topics(fixture: &Fixture<'_>, numbers: Range<u32>) -> Result<f64> {
         "config": {"retention.ms": 3_600_000, "max.message.bytes": 2_000_000},
     });
     let specs: BTreeMap<String, Value> =
-        numbers.map(|number| (format!("topic{number:05}"), spec.clone())).collect();
+        numbers.map(|number| (topic_name(number), spec.clone())).collect();
     bulk::create(fixture, "KafkaTopic", &specs)
 }
 
@@ -70,7 +113,7 @@ fn measure_cpu(pid: u32) -> Result<f64> {
 
 /// A new operator lists all resources and reads all Secrets at once. Returns the seconds until it
 /// has reconciled new resources, and its peak memory in MiB.
-fn measure_restart(fixture: &Fixture<'_>, old_pid: u32) -> Result<(f64, f64)> {
+fn measure_restart(fixture: &Fixture<'_>, old_pid: u32, size: Size) -> Result<(f64, f64)> {
     let started_at = Instant::now();
     operator::restart(fixture)?;
     let is_replaced = || {
@@ -80,8 +123,8 @@ fn measure_restart(fixture: &Fixture<'_>, old_pid: u32) -> Result<(f64, f64)> {
     fixture.kubernetes.until("a new operator runs", READY_TIMEOUT, is_replaced)?;
     let pid = operator_pid(fixture).context("the new operator has exited")?;
     let peak = PeakRss::watch(pid);
-    create_topics(fixture, TOPICS..TOPICS + 1)?;
-    user_scalability::create(fixture, USERS..USERS + 1)?;
+    create_topics(fixture, size.topics..size.topics + 1)?;
+    user_scalability::create(fixture, size.users..size.users + 1)?;
     let seconds = started_at.elapsed().as_secs_f64();
     std::thread::sleep(SETTLING);
     ensure!(operator_pid(fixture) == Some(pid), "the new operator has exited");

@@ -4,20 +4,12 @@
 mod baseline;
 
 use std::ops::Range;
-use std::pin::pin;
-use std::time::Instant;
 
-use barnabas_crds::KafkaUser;
-use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::{artifacts, ensure, fail, usage};
-use futures::TryStreamExt;
-use kube::Api;
-use kube::api::{Patch, PatchParams};
-use kube::runtime::{WatchStreamExt, watcher};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::{artifacts, ensure, usage};
 use serde_json::{Value, json};
-use tokio::time::timeout;
 
-use crate::scenario::bulk::{self, HANG_TIMEOUT};
+use crate::scenario::bulk;
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 
 pub(super) const CLUSTER: &str = "crowded";
@@ -30,8 +22,6 @@ const FEW: u32 = 100;
 const MANY: u32 = 1_000;
 /// Final number of users.
 const ALL: u32 = 5_000;
-/// Number of updates to one user.
-const CHANGES: i64 = 100;
 /// Maximum per-user cost relative to the baseline.
 const GROWTH_MAX: f64 = 3.0;
 /// Operator memory goal in MiB.
@@ -97,48 +87,11 @@ fn spec_of(name: &str) -> Value {
 }
 
 /// Updates the first user repeatedly. Returns the median and p99 reconciliation time in seconds.
-fn change(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let mut times: Vec<f64> = Vec::new();
-    runtime.block_on(async {
-        let (users, name) = (users(fixture).await?, name_of(0));
-        let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
-        let mut seen = pin!(watcher(users.clone(), only).applied_objects());
-        for number in 0..CHANGES {
-            let patch = json!({"spec": {"quotas": {"producerByteRate": 2_000_000 + number}}});
-            let started_at = Instant::now();
-            let patched =
-                users.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await?;
-            let in_force = async {
-                while let Some(user) = seen.try_next().await? {
-                    if user.metadata.generation == patched.metadata.generation && is_ready(&user) {
-                        return Ok(started_at.elapsed().as_secs_f64());
-                    }
-                }
-                fail!("the watch ended")
-            };
-            times.push(timeout(HANG_TIMEOUT, in_force).await.context("a changed user")??);
-        }
-        Ok::<(), Failure>(())
-    })?;
-    times.sort_by(f64::total_cmp);
-    let at = |percent: usize| times.get(times.len() * percent / 100).copied();
-    at(50).zip(at(99)).context("nothing was changed")
-}
-
-async fn users(fixture: &Fixture<'_>) -> Result<Api<KafkaUser>> {
-    Ok(Api::namespaced(fixture.kubernetes.client().await?, &fixture.namespace))
+pub(super) fn change(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
+    let spec = |number: i64| json!({"quotas": {"producerByteRate": 2_000_000 + number}});
+    bulk::edit(fixture, "KafkaUser", &name_of(0), spec)
 }
 
 fn name_of(number: u32) -> String {
     format!("user{number:05}")
-}
-
-/// Whether a user is Ready at its latest generation.
-fn is_ready(user: &KafkaUser) -> bool {
-    user.status.as_ref().is_some_and(|status| {
-        let mut conditions = status.conditions.iter();
-        status.observed_generation == user.metadata.generation
-            && conditions.any(|one| one.type_ == "Ready" && one.status == "True")
-    })
 }
