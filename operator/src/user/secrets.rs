@@ -39,6 +39,8 @@ use crate::view::ClusterView;
 
 /// Maximum number of concurrent Secret requests.
 const REQUESTS: usize = 16;
+/// Maximum number of queued Secret reads. Each future takes kilobytes before it starts.
+pub(super) const QUEUED_MAX: usize = 128;
 /// Refresh interval for `passwordFrom` passwords, and the minimum for Secrets without a password.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of other Secrets that a full resync rereads, least recently read first. This bounds
@@ -90,7 +92,8 @@ pub(super) struct ClusterInfo<'a> {
 /// The desired Secret of a user.
 pub(super) struct PreparedSecret {
     pub credential: Credential,
-    desired: Secret,
+    /// See [`unwritten`].
+    desired: Option<Box<Secret>>,
     /// See [`secret_template::removal`].
     removal: Option<Value>,
     /// See [`keystores::removal`].
@@ -99,8 +102,6 @@ pub(super) struct PreparedSecret {
     config_hash: u64,
     /// Whether the Secret does not exist yet.
     is_new: bool,
-    /// Whether the existing Secret is up to date.
-    is_written: bool,
     /// Whether the password can coexist in Kafka with that of the current Secret.
     is_added: bool,
     /// Whether the password is the one that Strimzi set in Kafka, which it may therefore replace.
@@ -207,16 +208,20 @@ impl Secrets {
             let all = observed.credentials.get(&user.name).into_iter().flatten();
             all.map(|(_, iterations)| *iterations).collect()
         };
-        let reads = self.due(users, observed, full, config_hash).into_iter().map(|user| {
-            let (hash, in_kafka) = (config_hash(user), in_kafka(user));
-            let prepared = prepare(client, cluster_info, user, hash, in_kafka, floor(user));
-            async move { Ok::<_, Error>((user, prepared.await?)) }
-        });
-        let read: Vec<_> = futures::stream::iter(reads.collect::<Vec<_>>())
-            .buffer_unordered(REQUESTS)
-            .try_collect()
-            .await?;
-        Ok(read.into_iter().map(|(user, prepared)| (user.name.clone(), prepared)).collect())
+        let due = self.due(users, observed, full, config_hash);
+        let mut all = PreparedSecrets::new();
+        for users in due.chunks(QUEUED_MAX) {
+            let mut reads = Vec::new();
+            for &user in users {
+                let (hash, in_kafka) = (config_hash(user), in_kafka(user));
+                let prepared = prepare(client, cluster_info, user, hash, in_kafka, floor(user));
+                reads.push(async move { Ok::<_, Error>((user.name.clone(), prepared.await?)) });
+            }
+            let read: Vec<_> =
+                futures::stream::iter(reads).buffer_unordered(REQUESTS).try_collect().await?;
+            all.extend(read);
+        }
+        Ok(all)
     }
 
     /// Caches a Secret once it is written and Kafka has its password.
@@ -342,22 +347,27 @@ async fn prepare(
     if let Err(error) = add_stores(resource, &mut desired, found.as_ref(), clients) {
         return Ok(Err(certificate_failed(&error)));
     }
-    let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &desired));
     let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
     let removal = found.as_ref().and_then(|found| secret_template::removal(found, &desired));
     let store_removal = found.as_ref().and_then(|found| keystores::removal(found, &desired));
     Ok(Ok(PreparedSecret {
         credential,
-        desired,
+        desired: unwritten(found.as_ref(), desired),
         removal,
         store_removal,
         config_hash,
         is_new,
-        is_written,
         is_added,
         is_inherited,
         rotation_state,
     }))
+}
+
+/// Returns `desired` unless the existing Secret is up to date. After a restart, one resync prepares
+/// the Secrets of all users, and must not keep them all in memory.
+fn unwritten(found: Option<&Secret>, desired: Secret) -> Option<Box<Secret>> {
+    let is_written = found.is_some_and(|found| secret::is_up_to_date(found, &desired));
+    (!is_written).then(|| Box::new(desired))
 }
 
 /// Adds the PKCS#12 stores and, given the CAs of the `clients`, the keys of Strimzi's Secrets.
@@ -561,11 +571,9 @@ pub(super) async fn store(
     prepared: &PreparedSecret,
     dry_run: bool,
 ) -> kube::Result<Option<UserStep>> {
-    if prepared.is_written {
-        return Ok(None);
-    }
-    let name = prepared.desired.name_any();
-    let namespace = prepared.desired.namespace().unwrap_or_default();
+    let Some(desired) = prepared.desired.as_deref() else { return Ok(None) };
+    let name = desired.name_any();
+    let namespace = desired.namespace().unwrap_or_default();
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespace);
     let parameters = PatchParams { dry_run, ..PatchParams::default() };
     let remove = async |removal: &Option<_>| match removal {
@@ -575,7 +583,7 @@ pub(super) async fn store(
     let write = async {
         remove(&prepared.removal).await?;
         let write = SecretWrite { is_new: prepared.is_new, dry_run };
-        apply_secret(&api, prepared.desired.clone(), write).await?;
+        apply_secret(&api, desired.clone(), write).await?;
         // Each change of the data can restart pods. After the apply, this is usually not a change.
         remove(&prepared.store_removal).await
     };

@@ -16,6 +16,7 @@ use self::revocation::{HOME, reads};
 use self::world::{USERS, World};
 use crate::failure::ReconcileError;
 use crate::fake::http::failure;
+use crate::user::secrets::QUEUED_MAX;
 
 /// Patches in Kubernetes, with their bodies, and requests to Kafka, in order.
 type Log = Arc<Mutex<Vec<(String, Value)>>>;
@@ -106,6 +107,19 @@ async fn records_service_accounts_before_creating_acls() {
     assert_eq!(last, "kafkausers/app/status");
     assert_eq!(status[1]["value"]["conditions"][0]["status"], "True", "{status}");
     assert_eq!(status[1]["value"]["serviceAccounts"], names);
+}
+
+#[tokio::test]
+async fn one_resync_writes_more_secrets_than_it_queues() {
+    let mut world = World::new().await;
+    let names: Vec<&'static str> = (0..=QUEUED_MAX).map(|it| &*format!("app{it}").leak()).collect();
+    for &name in &names {
+        world.apply(("kafka", name), &with_service_accounts(&[name]));
+    }
+    world.reconcile(None).await.unwrap();
+    for name in names {
+        assert!(world.api.get("secrets", ("kafka", name)).is_some(), "{name}");
+    }
 }
 
 #[tokio::test]

@@ -22,12 +22,11 @@ async fn omitting_stores_changes_secret_once_unless_restored() {
     let prepared = |secret: &Secret| PreparedSecret {
         credential: Credential::Token,
         is_inherited: false,
-        desired: secret.clone(),
+        desired: Some(Box::new(secret.clone())),
         removal: None,
         store_removal: keystores::removal(&older, secret),
         config_hash: 0,
         is_new: false,
-        is_written: false,
         is_added: false,
         rotation_state: None,
     };
@@ -45,6 +44,16 @@ async fn omitting_stores_changes_secret_once_unless_restored() {
         let objects = objects.lock().unwrap();
         assert_eq!(objects.version - before, changes);
         assert_eq!(objects.get("secrets", "app").unwrap()["data"], json!(desired.data));
+    }
+}
+
+#[test]
+fn keeps_desired_secret_only_if_it_must_be_written() {
+    let user = resource(&json!({}), &json!({}));
+    let desired = secret(&user, &ClientConnection::default(), &Credential::Token);
+    let emptied = Secret { data: None, ..desired.clone() };
+    for (found, is_kept) in [(None, true), (Some(&emptied), true), (Some(&desired), false)] {
+        assert_eq!(unwritten(found, desired.clone()).is_some(), is_kept);
     }
 }
 
