@@ -21,7 +21,7 @@ use super::requirements::requirements;
 use super::step::TopicStep;
 use super::unmanaged::{TenantTopics, claimed};
 use super::usage::{UsageReporter, carry_over};
-use super::validate::{Intent, Topic, superseded, validate};
+use super::validate::{Intent, Topic, claimants, superseded, validate};
 use super::{FINALIZER, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNOBSERVED_MAX};
 use crate::failure::ReconcileError;
@@ -305,7 +305,7 @@ impl TopicReconciler {
     ) -> Result<Vec<TopicReport>, ReconcileError> {
         let uid = |topic: &KafkaTopic| topic.uid().unwrap_or_default();
         let excluded = |uid: &str| decisions.foreign(uid).or_else(|| decisions.unknown(uid));
-        let mut resources = self.resources();
+        let mut resources = claimants(self.resources(), topics);
         // A resource with an unknown grant keeps ownership of its topic.
         resources.retain(|resource| decisions.foreign(&uid(resource)).is_none());
         let superseded = superseded(&resources);

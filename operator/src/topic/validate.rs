@@ -1,7 +1,7 @@
 //! Converts KafkaTopics to their desired state and assigns each Kafka topic one owner.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_crds::{DeletionPolicy, KafkaTopic, Placement, config};
@@ -105,6 +105,14 @@ pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
 pub(super) fn configs(resource: &KafkaTopic) -> Configs {
     let configs = resource.spec.config.iter();
     configs.map(|(name, value)| (name.clone(), config::topic::canonical(name, value))).collect()
+}
+
+/// The resources of `all` that name one of the `topics`. No others affect who owns these topics.
+#[must_use]
+pub(super) fn claimants(mut all: Vec<Arc<KafkaTopic>>, topics: &[Topic]) -> Vec<Arc<KafkaTopic>> {
+    let names: BTreeSet<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+    all.retain(|resource| names.contains(resource.topic_name()));
+    all
 }
 
 /// Maps the UID of each resource whose topic has another owner to that owner's name. The oldest

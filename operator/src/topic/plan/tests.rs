@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::super::observe::{ObservedTopics, add_completed};
 use super::super::tenancy::confine;
-use super::super::validate::{Topic, superseded, validate};
+use super::super::validate::{Topic, claimants, superseded, validate};
 use super::{Requests, THROTTLED_REPLICAS, TopicStep, gather, only_throttles, plan, rejected};
 use crate::kafka::{ApiError, Assignment, ConfigChange, Partition, TopicState};
 use crate::reason::Reason;
@@ -513,6 +513,15 @@ fn oldest_resource_owns_topic() {
         Some(serde_json::from_value(json!("2026-11-21T14:00:00Z")).unwrap());
     let all = [Arc::new(leaving), Arc::clone(&all[1])];
     assert_eq!(superseded(&all), BTreeMap::from([("2".to_owned(), "a".to_owned())]));
+}
+
+#[test]
+fn only_resources_with_same_topic_name_compete() {
+    let all = ["a", "b", "a"]
+        .map(|name| resource(&json!({"clusterRef": {"name": "events"}, "topicName": name})));
+    let found = claimants(all.to_vec(), &[validate(&all[0])]);
+    let names: Vec<&str> = found.iter().map(|it| it.topic_name()).collect();
+    assert_eq!(names, ["a", "a"]);
 }
 
 #[test]
