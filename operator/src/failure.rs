@@ -32,7 +32,7 @@ impl ReconcileError {
 /// Tracks consecutive failures, so that an outage is logged once rather than on every retry.
 #[derive(Debug, Default)]
 pub(crate) struct Outage {
-    is_logged: bool,
+    pub is_logged: bool,
 }
 
 impl Outage {

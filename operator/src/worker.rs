@@ -25,6 +25,8 @@ use crate::reason::Reason;
 
 /// How long a continuous stream of changes may postpone a resync.
 const RESYNC_DELAY_MAX: Duration = Duration::from_secs(10);
+/// How long a backlog of several batches may postpone a resync, which would take all of it at once.
+const BACKLOG_DELAY_MAX: Duration = Duration::from_mins(15);
 /// Minimum delay after a failed reconciliation.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Maximum size of a batch of changed resources, so that the first become ready early.
@@ -122,7 +124,8 @@ pub(crate) async fn run<R: Reconciler>(
     let mut backoff = REQUEUE_BACKOFF.build();
     while !changed.is_closed() {
         let poll_at = resync_at.min(Instant::now() + RESYNC_INTERVAL);
-        if reconciler.is_resync_urgent() {
+        let is_urgent = reconciler.is_resync_urgent();
+        if is_urgent {
             resync_at = poll_at;
         }
         if dirty.is_empty() {
@@ -139,27 +142,23 @@ pub(crate) async fn run<R: Reconciler>(
             dirty.insert(name);
             backoff = REQUEUE_BACKOFF.build();
         }
-        // Changed resources take priority, unless the resync is overdue.
         let started = Instant::now();
-        let overdue_at = resync_at + RESYNC_DELAY_MAX;
-        let full = started >= if dirty.is_empty() { resync_at } else { overdue_at };
+        // A failing batch is retried first, so only a resync reaches the rest of the backlog.
+        let full = started >= resync_at + resync_delay(dirty.len(), is_urgent || outage.is_logged);
         let batch = reconciler.next_batch(&mut dirty, full);
         let timer = duration.start_timer();
         let result = reconciler.reconcile(&batch, full).await;
         timer.observe_duration();
         if full && (result.is_ok() || R::RESYNC.retry_in_batches) {
             let is_paced = R::RESYNC.is_paced && result.is_ok();
-            let pause =
-                if is_paced { pacing.pause_after(started.elapsed()) } else { RESYNC_INTERVAL };
-            resync_at = Instant::now() + pause;
+            let pause = is_paced.then(|| pacing.pause_after(started.elapsed()));
+            resync_at = Instant::now() + pause.unwrap_or(RESYNC_INTERVAL);
         }
         match result {
             Ok(requeued) => {
                 outage = Outage::default();
-                if requeued.is_empty() {
-                    continue;
-                }
-                let Some(delay) = backoff.next() else { continue };
+                let delay = if requeued.is_empty() { None } else { backoff.next() };
+                let Some(delay) = delay else { continue };
                 dirty.extend(requeued);
                 // A new change ends the delay.
                 if let Ok(received) = timeout(delay, changed.recv()).await {
@@ -175,12 +174,20 @@ pub(crate) async fn run<R: Reconciler>(
                 }
                 let delay = error.retry_after().unwrap_or_default().max(RETRY_DELAY);
                 let until = Instant::now() + delay;
-                while let Ok(received) = timeout_at(until, changed.recv()).await {
-                    let Some(name) = received else { return };
+                while let Ok(Some(name)) = timeout_at(until, changed.recv()).await {
                     dirty.insert(name);
                 }
             }
         }
+    }
+}
+
+/// How long `changed` resources take priority over a resync that is due.
+fn resync_delay(changed: usize, is_urgent: bool) -> Duration {
+    match changed {
+        0 => Duration::ZERO,
+        _ if changed > BATCH_MAX && !is_urgent => BACKLOG_DELAY_MAX,
+        _ => RESYNC_DELAY_MAX,
     }
 }
 
@@ -196,6 +203,13 @@ fn record_failure<R: Reconciler>(reconciler: &R, error: &ReconcileError, outage:
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn backlog_stays_in_batches_unless_something_waits_for_the_resync() {
+        let delays = [(0, false), (BATCH_MAX, false), (10_000, false), (10_000, true)]
+            .map(|(changed, is_urgent)| resync_delay(changed, is_urgent).as_secs());
+        assert_eq!(delays, [0, 10, 900, 10]);
+    }
 
     #[test]
     fn requeue_delays_grow_and_end_before_the_next_resync() {
