@@ -123,10 +123,15 @@ struct Client {
 }
 
 impl Client {
-    async fn send(node: &Arc<Connections>, peer: Peer, kind: u8, kib: u16) -> Self {
-        let (mut stream, server) = tokio::io::duplex(SOCKET_BYTES);
-        stream.write_all(&frame(kind, kib)).await.unwrap();
+    fn connect(node: &Arc<Connections>, peer: Peer) -> Self {
+        let (stream, server) = tokio::io::duplex(SOCKET_BYTES);
         Self { stream, served: spawn(node, peer, Box::new(server)) }
+    }
+
+    async fn send(node: &Arc<Connections>, peer: Peer, kind: u8, kib: u16) -> Self {
+        let mut client = Self::connect(node, peer);
+        client.stream.write_all(&frame(kind, kib)).await.unwrap();
+        client
     }
 
     async fn many(node: &Arc<Connections>, peer: Peer, kind: u8, count: usize) -> Vec<Self> {
@@ -202,14 +207,14 @@ async fn waiting_queries_leave_the_request_memory_to_producers() {
     let node = node();
     let _stalled = Client::many(&node, CLIENT, QUERY, 20).await;
     for _ in 0..20 {
-        let Client { mut stream, .. } = Client::send(&node, CLIENT, SMALL_QUERY, 0).await;
+        let Client { mut stream, .. } = Client::connect(&node, CLIENT);
         tokio::spawn(async move {
             let _ = stream.write_all(&padded(QUERY, 100, 100 * KIB)).await;
             wait(60).await;
         });
     }
     wait(1).await;
-    let (mut client, started) = (Client::send(&node, CLIENT, SMALL_QUERY, 0).await, Instant::now());
+    let (mut client, started) = (Client::connect(&node, CLIENT), Instant::now());
     client.stream.write_all(&padded(FETCH, 1, 100 * KIB)).await.unwrap();
     client.read(1).await;
     assert_eq!(started.elapsed(), Duration::ZERO);
