@@ -41,6 +41,9 @@ pub(super) struct Backlog {
     is_slow_reader: bool,
     /// Whether the unread responses include that of a large query.
     has_query: bool,
+    /// Whether the response to the last large query did not block. A tool that sends thousands of
+    /// queries would otherwise queue behind the stalled clients for each one.
+    may_overtake: bool,
     /// Places in the queues of the two pools.
     waiting_query: Option<PoolEntry>,
     waiting_records: Option<PoolEntry>,
@@ -68,6 +71,7 @@ impl Backlog {
             blocked: None,
             is_slow_reader: false,
             has_query: false,
+            may_overtake: false,
             waiting_query: None,
             waiting_records: None,
             query_turn: None,
@@ -91,7 +95,8 @@ impl Backlog {
         let Some(ResponsePools { queries, .. }) = &self.pools else { return true };
         self.query_turn = None;
         let bytes = frame_bytes.saturating_mul(QUERY_GROWTH);
-        let turn = poll_turn(cx, queries, &mut self.waiting_query, session, bytes);
+        let turn =
+            poll_turn(cx, queries, &mut self.waiting_query, session, bytes, self.may_overtake);
         turn.map(|turn| self.query_turn = turn.map(|it| (it, earlier + 1))).is_ready()
     }
 
@@ -108,7 +113,7 @@ impl Backlog {
             return true;
         }
         self.records_turn = None;
-        let turn = poll_turn(cx, records, &mut self.waiting_records, session, 0);
+        let turn = poll_turn(cx, records, &mut self.waiting_records, session, 0, false);
         turn.map(|turn| self.records_turn = turn).is_ready()
     }
 
@@ -153,6 +158,7 @@ impl Backlog {
         // These end after the charge, or others could start in between.
         let turns = (self.query_turn.take_if(|(_, due)| *due == 0), self.records_turn.take());
         self.has_query |= turns.0.is_some();
+        self.may_overtake &= !self.has_query;
         let pool = if self.has_query { &pools.queries } else { &pools.records };
         let (now, buffered) = (Instant::now(), stream.buffered_bytes());
         let position = (unsent.sent, buffered);
@@ -185,7 +191,7 @@ impl Backlog {
 
     /// Releases what a connection that is not blocked has held.
     pub(super) fn release(&mut self) {
-        self.query_turn.take_if(|(_, due)| *due == 0);
+        self.may_overtake |= self.query_turn.take_if(|(_, due)| *due == 0).is_some();
         (self.blocked, self.records_turn, self.has_query) = (None, None, false);
     }
 }
@@ -197,10 +203,11 @@ fn poll_turn(
     place: &mut Option<PoolEntry>,
     session: &dyn Session,
     bytes: usize,
+    may_overtake: bool,
 ) -> Poll<Option<PoolEntry>> {
     if place.is_none() && session.is_node() {
         return Poll::Ready(None);
     }
     let entry = place.get_or_insert_with(|| pool.enter(session.tenant()));
-    entry.poll_turn(cx, bytes).map(|()| place.take())
+    entry.poll_turn(cx, bytes, may_overtake).map(|()| place.take())
 }

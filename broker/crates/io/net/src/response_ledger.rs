@@ -20,6 +20,8 @@ const READER_STALL: Duration = Duration::from_secs(15);
 const URGENT_STALL: Duration = Duration::from_secs(1);
 /// How long even a client that reads may keep others waiting: twice `request.timeout.ms`.
 const BACKLOG_MAX: Duration = Duration::from_secs(60);
+/// The most turns that have overtaken the queue. Few, so that the queue keeps most of the share.
+const OVERTAKING_MAX: usize = 4;
 
 /// `None` stands for all clients without a tenant.
 pub(super) type Tenant = Option<Arc<str>>;
@@ -59,6 +61,7 @@ struct Reservation {
     tenant: Tenant,
     bytes: usize,
     ends: Instant,
+    has_overtaken: bool,
 }
 
 #[derive(Debug, Default)]
@@ -167,21 +170,35 @@ impl Ledger {
     pub(super) fn grant(&mut self, share: usize, now: Instant) {
         let equal_part = self.equal_part(share);
         loop {
-            let next = self.tenants.iter_mut().filter(|(_, usage)| !usage.waiters.is_empty());
+            let next = self.tenants.iter().filter(|(_, usage)| !usage.waiters.is_empty());
             let next = next.min_by_key(|(_, it)| (it.bytes, it.waiters.keys().next().copied()));
             let Some((tenant, usage)) = next else { return };
             let limit = if usage.bytes > equal_part { share } else { 2 * share };
             if self.held + self.reserved >= limit {
                 return;
             }
-            let Some((id, waiter)) = usage.waiters.pop_first() else { return };
-            let Waiter { bytes, lasts, waker, .. } = waiter;
-            usage.bytes += bytes;
-            self.reserved += bytes;
-            let reservation = Reservation { tenant: tenant.clone(), bytes, ends: now + lasts };
-            self.reservations.insert(id, reservation);
-            waker.wake();
+            let Some(&id) = usage.waiters.keys().next() else { return };
+            let tenant = tenant.clone();
+            self.start_turn(id, tenant, now, false);
         }
+    }
+
+    /// Starts a waiter's turn ahead of the queue, if that leaves half a share to other tenants.
+    pub(super) fn overtake(&mut self, id: u64, tenant: &Tenant, share: usize, now: Instant) {
+        let overtaking = self.reservations.values().filter(|it| it.has_overtaken);
+        if self.held + self.reserved < share + share / 2 && overtaking.count() < OVERTAKING_MAX {
+            self.start_turn(id, tenant.clone(), now, true);
+        }
+    }
+
+    fn start_turn(&mut self, id: u64, tenant: Tenant, now: Instant, has_overtaken: bool) {
+        let Some(usage) = self.tenants.get_mut(&tenant) else { return };
+        let Some(Waiter { bytes, lasts, waker, .. }) = usage.waiters.remove(&id) else { return };
+        usage.bytes += bytes;
+        self.reserved += bytes;
+        let reservation = Reservation { tenant, bytes, ends: now + lasts, has_overtaken };
+        self.reservations.insert(id, reservation);
+        waker.wake();
     }
 
     /// Ends the reservations that have lapsed.

@@ -198,7 +198,7 @@ impl PoolEntry {
     }
 
     /// Waits for the turn of a response of about `bytes`. Must not be called again once ready.
-    pub(super) fn poll_turn(&self, cx: &Context<'_>, bytes: usize) -> Poll<()> {
+    pub(super) fn poll_turn(&self, cx: &Context<'_>, bytes: usize, may_overtake: bool) -> Poll<()> {
         let is_granted = self.pool.add(|ledger, share, since| {
             let least = share.div_ceil(TURNS_MAX);
             let bytes = bytes.max(least);
@@ -207,6 +207,9 @@ impl PoolEntry {
             // A turn that starts at once needs no wake-up.
             ledger.wait(self.id, &self.tenant, waiter(Waker::noop()));
             ledger.grant(share, since);
+            if may_overtake && bytes == least {
+                ledger.overtake(self.id, &self.tenant, share, since);
+            }
             ledger.wait(self.id, &self.tenant, waiter(cx.waker()))
         });
         if is_granted { Poll::Ready(()) } else { Poll::Pending }

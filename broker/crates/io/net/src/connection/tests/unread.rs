@@ -203,6 +203,38 @@ async fn only_large_queries_of_the_stalled_tenant_wait() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn client_overtakes_stalled_ones_until_a_response_blocks() {
+    let node = node();
+    let mut tool = Client::send(&node, CLIENT, QUERY, 1).await;
+    tool.read(1).await;
+    let _stalled = Client::many(&node, CLIENT, QUERY, 200).await;
+    wait(1).await;
+    for (kib, waits) in [(1, false), (1, false), (100, false), (1, true)] {
+        tool.stream.write_all(&frame(QUERY, kib)).await.unwrap();
+        assert_eq!(!tool.read(kib.into()).await.is_zero(), waits, "{kib}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn clients_that_stall_after_overtaking_leave_room_for_other_tenants() {
+    let node = node();
+    let mut clients = Vec::new();
+    for _ in 0..100 {
+        let mut client = Client::send(&node, member("noisy"), QUERY, 1).await;
+        client.read(1).await;
+        clients.push(client);
+    }
+    for client in &mut clients {
+        client.stream.write_all(&frame(QUERY, 100)).await.unwrap();
+        sleep(Duration::from_millis(1)).await;
+    }
+    let used = node.response_memory.used();
+    assert!((SHARE * 3 / 2..SHARE * 7 / 4).contains(&used), "{used}");
+    let took = Client::send(&node, member("quiet"), QUERY, 50).await.read(50).await;
+    assert_eq!(took, Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
 async fn waiting_queries_leave_the_request_memory_to_producers() {
     let node = node();
     let _stalled = Client::many(&node, CLIENT, QUERY, 20).await;
