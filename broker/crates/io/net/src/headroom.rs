@@ -40,7 +40,7 @@ impl Headroom {
     }
 
     /// The bytes that the process does not use.
-    pub fn free(&self) -> usize {
+    fn free(&self) -> usize {
         let now_ms = u64::try_from(self.created.elapsed().as_millis()).unwrap_or_default();
         if now_ms >= self.next_sample_ms.load(Ordering::Relaxed) {
             self.next_sample_ms.store(now_ms + SAMPLE_MS, Ordering::Relaxed);
@@ -54,6 +54,18 @@ impl Headroom {
     /// The bytes that one pool may hold; never 0.
     pub fn share(&self) -> usize {
         (self.free() / SHARE_DIVISOR).max(1)
+    }
+
+    /// The bytes that one request may take.
+    pub fn request_max(&self) -> usize {
+        self.free() / 2
+    }
+
+    /// What `bytes` take from a pool of which only `usable` bytes may be filled. Its `capacity` is
+    /// fixed, so requests weigh more instead.
+    #[must_use]
+    pub fn weigh(bytes: usize, capacity: usize, usable: usize) -> usize {
+        usize::try_from(bytes as u128 * capacity as u128 / usable as u128).unwrap_or(usize::MAX)
     }
 }
 

@@ -98,7 +98,7 @@ impl RequestMemory {
 
     /// The size above which a request is rejected. It takes more memory once it is decoded.
     pub(super) fn request_bytes_max(&self) -> usize {
-        let max = self.headroom.as_ref().map(|it| self.total.min(it.free() / 2));
+        let max = self.headroom.as_ref().map(|it| self.total.min(it.request_max()));
         max.unwrap_or(usize::MAX).max(ORDINARY_MAX)
     }
 
@@ -107,10 +107,9 @@ impl RequestMemory {
         self.headroom.as_ref().map_or(self.total, |it| it.share().min(self.total)).max(1)
     }
 
-    /// What a request takes from the pools. Their sizes are fixed, so requests weigh more instead
-    /// when memory is short.
+    /// What a request takes from the pools.
     fn units(&self, size: usize) -> usize {
-        (size as u128 * self.total as u128 / self.usable() as u128) as usize
+        Headroom::weigh(size, self.total, self.usable())
     }
 
     pub(super) fn is_bounded(&self) -> bool {

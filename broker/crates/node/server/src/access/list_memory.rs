@@ -64,14 +64,12 @@ impl ListMemory {
         };
         let needed = (extent.memory.saturating_mul(BYTES_PER_DECODED_BYTE))
             .saturating_add(extent.entries.saturating_mul(BYTES_PER_ENTRY));
-        let capacity = within(|it| it.free() / 2);
+        let capacity = within(Headroom::request_max);
         if needed > capacity {
             return Err(OverCapacity { needed, capacity });
         }
-        // The pool's size is fixed, so requests weigh more instead when memory is short.
-        let units = needed as u128 * self.capacity as u128 / within(Headroom::share) as u128;
-        let units = usize::try_from(units).map_or(self.capacity, |it| it.min(self.capacity));
-        Ok(self.pool.acquire(Account::from(principal), units).await)
+        let units = Headroom::weigh(needed, self.capacity, within(Headroom::share));
+        Ok(self.pool.acquire(Account::from(principal), units.min(self.capacity)).await)
     }
 
     /// The limit for a response that can be far larger than its request and the node's state.
