@@ -17,7 +17,8 @@ use super::lines::{Input, Line};
 use crate::cluster::BATCH_BYTES;
 use crate::error::{Error, Result};
 
-/// Maximum size of a round before compression. Resuming after a failure can repeat that much.
+/// Maximum size of a round before compression, which fits into one request. Resuming after a
+/// failure can repeat that much.
 const ROUND_BYTES: usize = 2 * BATCH_BYTES;
 /// How long a record from a terminal or a pipe waits for others: Java's default `linger.ms`.
 const LINGER: Duration = Duration::from_millis(5);

@@ -24,8 +24,8 @@ use super::error::{ClientError, Result};
 use super::retry::RETRY_BACKOFF;
 use crate::PeerAddress;
 
-/// Java's default `max.request.size`, which any broker accepts. A larger batch is sent alone.
-const REQUEST_BYTES: usize = 1 << 20;
+/// Requests above 2 MiB share a small pool in the broker. A larger batch is sent alone.
+const REQUEST_BYTES: usize = 2_000_000;
 /// How often a throttled producer checks whether its caller still waits.
 const THROTTLE_STEP: Duration = Duration::from_secs(1);
 
