@@ -50,18 +50,22 @@ pub(crate) fn object(members: &Object) -> usize {
 
 /// Sums the weights of each `{`, `[`, `,` and `:` outside the strings of a JSON text.
 pub(crate) fn weigh_punctuation(text: &[u8], [object, array, comma, colon]: [usize; 4]) -> usize {
+    const KINDS: [u8; 256] = {
+        let mut kinds = [0; 256];
+        (kinds[b'{' as usize], kinds[b'[' as usize]) = (1, 2);
+        (kinds[b',' as usize], kinds[b':' as usize]) = (3, 4);
+        kinds
+    };
+    let weights = [0, object, array, comma, colon];
     let (mut size, mut is_in_string) = (0, false);
     let mut bytes = text.iter();
-    while let Some(byte) = bytes.next() {
-        match (byte, is_in_string) {
-            (b'"', _) => is_in_string = !is_in_string,
-            (b'\\', true) => _ = bytes.next(),
-            (b'{', false) => size += object,
-            (b'[', false) => size += array,
-            (b',', false) => size += comma,
-            (b':', false) => size += colon,
-            _ => {}
+    // Branches on quotes and punctuation would be mispredicted.
+    while let Some(&byte) = bytes.next() {
+        if byte == b'\\' {
+            bytes.by_ref().take(is_in_string.into()).for_each(drop);
         }
+        is_in_string ^= byte == b'"';
+        size += weights[usize::from(KINDS[usize::from(byte)])] * usize::from(!is_in_string);
     }
     size
 }

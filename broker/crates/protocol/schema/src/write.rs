@@ -3,6 +3,8 @@
 //! Short text is copied in words of a fixed size, because a call to musl's `memcpy` takes longer
 //! than a whole token.
 
+use std::string::FromUtf8Error;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -49,7 +51,8 @@ pub fn name(out: &mut Vec<u8>, name: &str) {
 
 /// Converts a buffer of JSON to a string. The writers append only UTF-8, so nothing is replaced.
 pub fn into_string(out: Vec<u8>) -> String {
-    String::from_utf8_lossy_owned(out)
+    // The strict check is several times faster.
+    String::from_utf8(out).unwrap_or_else(FromUtf8Error::into_utf8_lossy)
 }
 
 pub(crate) fn boolean(out: &mut Vec<u8>, value: bool) {

@@ -64,7 +64,9 @@ impl Copier<'_, '_> {
 
     fn object(&mut self, depth: usize) -> Result<(), JsonError> {
         let (first, mut is_first) = (self.names.len(), true);
-        self.names.reserve(16);
+        if first == 0 {
+            self.names.reserve(32);
+        }
         while self.has_next(b'}', &mut is_first)? {
             let start = self.skip_whitespace();
             let name = self.parser.string()?;
