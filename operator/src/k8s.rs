@@ -8,6 +8,7 @@ pub(crate) mod patch;
 pub(crate) mod pod_template;
 pub(crate) mod pods;
 pub(crate) mod rendered;
+pub(crate) mod requests;
 pub(crate) mod secret;
 pub(crate) mod security;
 pub(crate) mod watch;

@@ -39,8 +39,6 @@ const REQUEUE_BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
     .with_max_times(9);
 /// Maximum number of ready resources that one reconciliation marks as affected by an outage.
 pub(crate) const REPORTED_MAX: usize = 100;
-/// Maximum number of concurrent API server requests per worker.
-pub(crate) const WRITES: usize = 16;
 
 /// Controls how the resyncs of a kind are paced and retried.
 pub(crate) struct ResyncPolicy {

@@ -26,6 +26,7 @@ use super::{FINALIZER, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNOBSERVED_MAX};
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
+use crate::k8s::requests::concurrently;
 use crate::kafka::{self, Admin, Metadata};
 use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
@@ -35,7 +36,7 @@ use crate::reason::Reason;
 use crate::tenant::{
     Amounts, ClaimState, Grant, Grants, TenancyDecisions, UsageByTenant, UsageKind, check_tenancy,
 };
-use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
+use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy};
 
 /// Reconciles the KafkaTopics of one cluster.
 pub(crate) struct TopicReconciler {
@@ -400,8 +401,7 @@ impl TopicReconciler {
             let api = self.context.api_of(&resource);
             async move { (name, patch::finalizer(&api, &*resource, FINALIZER, true).await) }
         };
-        let writes: Vec<_> = created.map(write).collect();
-        let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+        let mut writes = concurrently(created.map(write));
         let (mut finalizer_added, mut blocked) = (BTreeSet::new(), BTreeMap::new());
         while let Some((name, written)) = writes.next().await {
             match written {
@@ -426,9 +426,7 @@ impl TopicReconciler {
             tracing::info!(topic = topic.name, reason, "{note}");
             Some(self.context.events.publish(&*topic.resource, EventType::Normal, reason, note))
         });
-        futures::stream::iter(events.collect::<Vec<_>>())
-            .for_each_concurrent(WRITES, |it| it)
-            .await;
+        concurrently(events).collect::<()>().await;
     }
 
     fn event_for(&self, topic: &Topic, step: &TopicStep) -> Option<(&'static str, &'static str)> {
@@ -561,10 +559,7 @@ impl TopicReconciler {
                 (result, outcome)
             }
         });
-        let results: Vec<_> = futures::stream::iter(writes.collect::<Vec<_>>())
-            .buffer_unordered(WRITES)
-            .collect()
-            .await;
+        let results: Vec<_> = concurrently(writes).collect().await;
         let mut failed = None;
         for (result, outcome) in results {
             match result {

@@ -15,10 +15,9 @@ use super::secret::Credential;
 use super::secrets::{PreparedSecret, PreparedSecrets, store};
 use super::step::{UserStep, applies_spec};
 use crate::failure::ReconcileError;
+use crate::k8s::requests::concurrently;
 use crate::kafka::Admin;
 
-/// Maximum number of concurrent Secret writes.
-const WRITES: usize = 16;
 /// Time for a confirmed credential to reach all brokers.
 const PROPAGATION_DELAY: Duration = Duration::from_secs(1);
 
@@ -92,8 +91,7 @@ async fn write(
     let writes = secrets
         .into_iter()
         .map(|(name, prepared)| async move { (name, store(client, prepared, dry_run).await) });
-    let writes: Vec<_> = writes.collect();
-    let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+    let mut writes = concurrently(writes);
     while let Some((name, stored)) = writes.next().await {
         if let Some(step) = stored? {
             steps.insert(name, step);

@@ -31,13 +31,14 @@ use super::{FINALIZER, status, tenancy};
 use crate::condition::{Health, UNOBSERVED_MAX};
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
+use crate::k8s::requests::concurrently;
 use crate::kafka::Admin;
 use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 use crate::reason::Reason;
 use crate::tenant::{Amounts, Grant, TenancyDecisions, UsageKind, check_tenancy};
-use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
+use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy};
 
 /// Reconciles the KafkaUsers of one cluster.
 pub(crate) struct UserReconciler {
@@ -386,9 +387,7 @@ impl UserReconciler {
                 (result, report)
             }
         });
-        let writes: Vec<_> = writes.collect();
-        let results: Vec<_> =
-            futures::stream::iter(writes).buffer_unordered(WRITES).collect().await;
+        let results: Vec<_> = concurrently(writes).collect().await;
         let mut failed = saved.err();
         for (result, report) in results {
             match result {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use barnabas_crds::KafkaUser;
 use barnabas_crds::user::{AuthenticationType, PasswordSource, Rotation};
 use barnabas_security::sasl::{self, ScramMechanism};
-use futures::{StreamExt, TryStreamExt};
+use futures::TryStreamExt;
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -31,16 +31,13 @@ use super::validate::User;
 use crate::connections::ClusterTrust;
 use crate::fingerprint;
 use crate::k8s::patch;
+use crate::k8s::requests::concurrently;
 use crate::k8s::secret::{SecretWrite, apply_secret, has_owner_label};
 use crate::pkcs12;
 use crate::pki::CaSet;
 use crate::reason::Reason;
 use crate::view::ClusterView;
 
-/// Maximum number of concurrent Secret requests.
-const REQUESTS: usize = 16;
-/// Maximum number of queued Secret reads. Each future takes kilobytes before it starts.
-pub(super) const QUEUED_MAX: usize = 128;
 /// Refresh interval for `passwordFrom` passwords, and the minimum for Secrets without a password.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of other Secrets that a full resync rereads, least recently read first. This bounds
@@ -209,19 +206,12 @@ impl Secrets {
             all.map(|(_, iterations)| *iterations).collect()
         };
         let due = self.due(users, observed, full, config_hash);
-        let mut all = PreparedSecrets::new();
-        for users in due.chunks(QUEUED_MAX) {
-            let mut reads = Vec::new();
-            for &user in users {
-                let (hash, in_kafka) = (config_hash(user), in_kafka(user));
-                let prepared = prepare(client, cluster_info, user, hash, in_kafka, floor(user));
-                reads.push(async move { Ok::<_, Error>((user.name.clone(), prepared.await?)) });
-            }
-            let read: Vec<_> =
-                futures::stream::iter(reads).buffer_unordered(REQUESTS).try_collect().await?;
-            all.extend(read);
-        }
-        Ok(all)
+        let reads = due.into_iter().map(|user| {
+            let (hash, in_kafka) = (config_hash(user), in_kafka(user));
+            let prepared = prepare(client, cluster_info, user, hash, in_kafka, floor(user));
+            async move { Ok::<_, Error>((user.name.clone(), prepared.await?)) }
+        });
+        concurrently(reads).try_collect().await
     }
 
     /// Caches a Secret once it is written and Kafka has its password.

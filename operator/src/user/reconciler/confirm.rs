@@ -12,8 +12,9 @@ use tokio::time::timeout;
 
 use super::super::plan::ObservedUsers;
 use super::super::revocation::Record;
-use super::{UserReconciler, WRITES};
+use super::UserReconciler;
 use crate::cluster::resources::REPLICATION_PORT;
+use crate::k8s::requests::concurrently;
 use crate::kafka::{Error, Revocations};
 use crate::view::ClusterView;
 
@@ -68,7 +69,7 @@ impl UserReconciler {
                 Some((id, applied.unwrap_or(Some(Revocations::new()))?))
             });
         }
-        let all: Vec<_> = futures::stream::iter(queries).buffer_unordered(WRITES).collect().await;
+        let all: Vec<_> = concurrently(queries).collect().await;
         Ok(all.into_iter().flatten().collect())
     }
 

@@ -20,12 +20,13 @@ use super::super::secrets::{
 };
 use super::super::step::{UserChange, UserStep, applies_spec};
 use super::super::validate::User;
+use super::UserReconciler;
 use super::records::{has_finalizer, is_deleted};
 use super::report::{UserReport, conflict_health};
-use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
+use crate::k8s::requests::concurrently;
 use crate::kafka::{ApiError, Revocations};
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
@@ -200,8 +201,7 @@ impl UserReconciler {
             let client = &self.context.client;
             reads.push(async move { (user.name.clone(), valid_passwords(client, user).await) });
         }
-        let valid: BTreeMap<String, Option<Vec<i32>>> =
-            futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        let valid: BTreeMap<String, Option<Vec<i32>>> = concurrently(reads).collect().await;
         let mut steps = Steps::new();
         for user in users {
             let valid = valid.get(&user.name).and_then(Option::as_deref);
@@ -332,8 +332,7 @@ impl UserReconciler {
                 (resource.uid(), written)
             }
         });
-        let writes: Vec<_> = writes.collect();
-        let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+        let mut writes = concurrently(writes);
         while let Some((uid, written)) = writes.next().await {
             let step = match written {
                 Ok(true) => continue,
@@ -377,17 +376,21 @@ impl UserReconciler {
                 entities.extend(ids.map(|id| Entity::Group(id.clone())));
             }
         }
-        let writes = all.into_iter().filter_map(|(uid, (resource, entities))| {
+        let due = all.into_iter().filter_map(|(uid, (resource, entities))| {
             let status =
                 ownership::write_ahead_status(&resource, self.last_status(&resource), &entities)?;
-            let api = self.context.api_of(&resource);
-            Some(async move {
+            Some((uid, resource, status))
+        });
+        // Collected, because the loop below changes the last statuses.
+        let due: Vec<_> = due.collect();
+        let context = &*self.context;
+        let mut writes = concurrently(due.into_iter().map(|(uid, resource, status)| {
+            let api = context.api_of(&resource);
+            async move {
                 let written = patch::status(&api, &*resource, &status).await;
                 (uid, written.map(|()| status))
-            })
-        });
-        let writes: Vec<_> = writes.collect();
-        let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
+            }
+        }));
         while let Some((uid, written)) = writes.next().await {
             let error = match written {
                 Ok(status) => {
@@ -455,9 +458,7 @@ impl UserReconciler {
             self.context.metrics.drift_reverted.inc();
             self.context.events.publish(&*user.resource, EventType::Normal, reason, note)
         });
-        futures::stream::iter(events.collect::<Vec<_>>())
-            .for_each_concurrent(WRITES, |it| it)
-            .await;
+        concurrently(events).collect::<()>().await;
     }
 }
 

@@ -14,11 +14,12 @@ use super::super::FINALIZER;
 use super::super::ledger::{Entry, REJECTED_RETRY};
 use super::super::revocation;
 use super::super::validate::User;
+use super::UserReconciler;
 use super::report::UserReport;
-use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::api_server::is_retriable;
+use crate::k8s::requests::concurrently;
 use crate::managed::ManagedResource;
 use crate::reason::Reason;
 use crate::tenant::{TenancyDecisions, Warning, warn};
@@ -193,7 +194,7 @@ impl UserReconciler {
                 reads.push(async move { (uid, api.get_opt(&name).await) });
             }
         }
-        let found: Vec<_> = futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        let found: Vec<_> = concurrently(reads).collect().await;
         for (uid, found) in found {
             let is_same = |it: &KafkaUser| it.uid().as_ref() == Some(&uid) && it.key() == self.key;
             match found {

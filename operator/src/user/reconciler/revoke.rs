@@ -23,11 +23,12 @@ use super::super::secrets::{self, PreparedSecrets};
 use super::super::step::{UserStep, applies_spec};
 use super::super::tenancy;
 use super::super::validate::User;
+use super::UserReconciler;
 use super::records::is_deleted;
 use super::report::UserReport;
-use super::{UserReconciler, WRITES};
 use crate::connections::ClusterTrust;
 use crate::failure::ReconcileError;
+use crate::k8s::requests::concurrently;
 use crate::kafka::{Error, Revocations};
 use crate::reason::Reason;
 use crate::tenant::{TenancyDecisions, is_name_rejected};
@@ -85,7 +86,7 @@ impl UserReconciler {
         heirs: &Heirs,
         is_loaded: bool,
     ) -> Vec<(&'a User, Cause)> {
-        let (mut due, mut reads) = (Vec::new(), Vec::new());
+        let (mut due, mut requesting) = (Vec::new(), Vec::<&User>::new());
         let protected = self.protected_names();
         for user in managed.iter().copied() {
             let (resource, uid) = (&*user.resource, user.resource.uid());
@@ -98,8 +99,7 @@ impl UserReconciler {
                     || self.revocations.get(&user.name).is_some_and(|it| it.released_by == uid);
                 due.extend((!is_done).then_some((user, Cause::Released)));
             } else if is_loaded && self.is_requested(user) {
-                let client = self.context.client.clone();
-                reads.push(async move { (user, secrets::read(&client, resource).await) });
+                requesting.push(user);
             } else if is_loaded && has_certificate && !revocation::is_tls(resource) {
                 due.push((user, Cause::TypeChanged));
             }
@@ -110,7 +110,11 @@ impl UserReconciler {
         {
             due.retain(|(_, cause)| *cause != Cause::Released);
         }
-        let found: Vec<_> = futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+        let client = &self.context.client;
+        let reads = requesting
+            .into_iter()
+            .map(|user| async move { (user, secrets::read(client, &user.resource).await) });
+        let found: Vec<_> = concurrently(reads).collect().await;
         for (user, found) in found {
             let (resource, uid) = (&*user.resource, user.resource.uid().unwrap_or_default());
             let requested = revocation::requested(resource);
@@ -293,16 +297,15 @@ impl UserReconciler {
 
     /// Updates the `revoked_source` of the `users`. It stays if a Secret cannot be read.
     pub(super) async fn track_sources(&mut self, users: &[&User]) {
-        let mut reads = Vec::new();
-        for user in users.iter().filter(|user| !user.is_leaving) {
-            let Some(known) = self.revoked_source(user).cloned() else { continue };
+        let reads = users.iter().filter(|user| !user.is_leaving).filter_map(|user| {
+            let known = self.revoked_source(user)?.clone();
             let (client, revoke) = (&self.context.client, self.handled(user));
-            reads.push(async move {
+            Some(async move {
                 let found = secrets::revoked_source(client, &user.resource, &known, revoke).await;
                 (user.resource.uid().unwrap_or_default(), found.unwrap_or(Some(known)))
-            });
-        }
-        let found: Vec<_> = futures::stream::iter(reads).buffer_unordered(WRITES).collect().await;
+            })
+        });
+        let found: Vec<_> = concurrently(reads).collect().await;
         for (uid, source) in found {
             self.ledger.update(&uid, |entry| entry.revoked_source = source);
         }

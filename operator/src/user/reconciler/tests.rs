@@ -16,7 +16,7 @@ use self::revocation::{HOME, reads};
 use self::world::{USERS, World};
 use crate::failure::ReconcileError;
 use crate::fake::http::failure;
-use crate::user::secrets::QUEUED_MAX;
+use crate::k8s::requests::CONCURRENCY;
 
 /// Patches in Kubernetes, with their bodies, and requests to Kafka, in order.
 type Log = Arc<Mutex<Vec<(String, Value)>>>;
@@ -112,7 +112,8 @@ async fn records_service_accounts_before_creating_acls() {
 #[tokio::test]
 async fn one_resync_writes_more_secrets_than_it_queues() {
     let mut world = World::new().await;
-    let names: Vec<&'static str> = (0..=QUEUED_MAX).map(|it| &*format!("app{it}").leak()).collect();
+    let names: Vec<&'static str> =
+        (0..=CONCURRENCY).map(|it| &*format!("app{it}").leak()).collect();
     for &name in &names {
         world.apply(("kafka", name), &with_service_accounts(&[name]));
     }
