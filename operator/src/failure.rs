@@ -32,12 +32,15 @@ impl ReconcileError {
 /// Tracks consecutive failures, so that an outage is logged once rather than on every retry.
 #[derive(Debug, Default)]
 pub(crate) struct Outage {
-    pub is_logged: bool,
+    /// Whether the last reconciliation failed.
+    pub is_ongoing: bool,
+    is_logged: bool,
 }
 
 impl Outage {
     /// Records a failure and returns whether to log it.
     pub(crate) fn record(&mut self, failure: &ReconcileError) -> bool {
+        self.is_ongoing = true;
         !matches!(failure, ReconcileError::TrustNotLoaded)
             && !std::mem::replace(&mut self.is_logged, true)
     }
@@ -54,5 +57,13 @@ mod tests {
         let logged =
             [ReconcileError::TrustNotLoaded, down(), down()].map(|failure| outage.record(&failure));
         assert_eq!(logged, [false, true, false]);
+    }
+
+    #[test]
+    fn failure_that_is_not_logged_starts_outage() {
+        let mut outage = Outage::default();
+        assert!(!outage.is_ongoing);
+        assert!(!outage.record(&ReconcileError::TrustNotLoaded));
+        assert!(outage.is_ongoing);
     }
 }

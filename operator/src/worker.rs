@@ -142,7 +142,7 @@ pub(crate) async fn run<R: Reconciler>(
         }
         let started = Instant::now();
         // A failing batch is retried first, so only a resync reaches the rest of the backlog.
-        let full = started >= resync_at + resync_delay(dirty.len(), is_urgent || outage.is_logged);
+        let full = started >= resync_at + resync_delay(dirty.len(), is_urgent || outage.is_ongoing);
         let batch = reconciler.next_batch(&mut dirty, full);
         let timer = duration.start_timer();
         let result = reconciler.reconcile(&batch, full).await;
