@@ -1,7 +1,9 @@
 //! Watches one kind across several namespaces into a single store.
 
 use std::collections::BTreeSet;
+use std::iter::{empty, once};
 use std::mem::take;
+use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use futures::stream::{self, Stream, StreamExt, TryStreamExt, select_all};
@@ -48,20 +50,23 @@ where
         .filter(|event| std::future::ready(event.is_ok()))
         .map_ok(move |(number, event)| {
             let events = lists[number].take(event, &store, &mut writer);
-            stream::iter(events.into_iter().map(move |event| Ok((number, event))))
+            stream::iter(events.map(move |event| Ok((number, event))))
         })
         .try_flatten()
 }
 
+/// The events that one watch event results in.
+type Changes<K> = Box<dyn Iterator<Item = Event<K>> + Send>;
+
 /// The partial list result of a scope.
 struct List<K> {
     scope: Scope,
-    pending: Vec<K>,
+    pending: Vec<Arc<K>>,
 }
 
 impl<K> List<K>
 where
-    K: Resource<DynamicType = ()> + Clone + 'static,
+    K: Resource<DynamicType = ()> + Clone + Send + Sync + 'static,
 {
     fn new(scope: Scope) -> Self {
         Self { scope, pending: Vec::new() }
@@ -70,38 +75,41 @@ where
     /// Applies an event to the store and returns the resulting changes. A paginated list is applied
     /// atomically, because topic ownership needs the full list. Objects missing from it were
     /// deleted while the watch was down.
-    fn take(&mut self, event: Event<K>, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
+    fn take(&mut self, event: Event<K>, store: &Store<K>, writer: &mut Writer<K>) -> Changes<K> {
         match event {
             Event::Init => self.pending.clear(),
-            Event::InitApply(object) => self.pending.push(object),
+            Event::InitApply(object) => self.pending.push(Arc::new(object)),
             Event::InitDone => return self.complete(store, writer),
             event => {
                 writer.apply_watcher_event(&event);
-                return vec![event];
+                return Box::new(once(event));
             }
         }
-        Vec::new()
+        Box::new(empty())
     }
 
-    fn complete(&mut self, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
+    /// The store copies each object, so the list is freed object by object, and the events are
+    /// copied back from the store as they are consumed.
+    fn complete(&mut self, store: &Store<K>, writer: &mut Writer<K>) -> Changes<K> {
         let key = |object: &K| (object.namespace(), object.name_any());
-        let names: BTreeSet<_> = self.pending.iter().map(key).collect();
-        let listed: Vec<_> = take(&mut self.pending).into_iter().map(Event::InitApply).collect();
+        let pending = take(&mut self.pending);
+        let names: BTreeSet<_> = pending.iter().map(|object| key(object)).collect();
         let is_in_scope = |object: &K| self.scope.is_none() || object.namespace() == self.scope;
-        let (in_scope, out_of_scope): (Vec<_>, Vec<_>) =
+        let (mut deleted, out_of_scope): (Vec<_>, Vec<_>) =
             store.state().into_iter().partition(|object| is_in_scope(object));
+        deleted.retain(|object| !names.contains(&key(object)));
         // A list replaces the whole store, so add the other scopes' objects back.
         writer.apply_watcher_event(&Event::Init);
-        for object in out_of_scope {
-            writer.apply_watcher_event(&Event::InitApply((*object).clone()));
-        }
-        for event in &listed {
-            writer.apply_watcher_event(event);
+        for object in out_of_scope.into_iter().chain(pending) {
+            writer.apply_watcher_event(&Event::InitApply(Arc::unwrap_or_clone(object)));
         }
         writer.apply_watcher_event(&Event::InitDone);
-        let deleted = in_scope.iter().filter(|object| !names.contains(&key(object)));
-        let deleted = deleted.map(|object| Event::Delete((**object).clone()));
-        listed.into_iter().chain(deleted).chain([Event::InitDone]).collect()
+        let mut listed = store.state();
+        listed.retain(|object| is_in_scope(object));
+        listed.sort_by_cached_key(|object| key(object));
+        let listed = listed.into_iter().map(Arc::unwrap_or_clone).map(Event::InitApply);
+        let deleted = deleted.into_iter().map(Arc::unwrap_or_clone).map(Event::Delete);
+        Box::new(listed.chain(deleted).chain([Event::InitDone]))
     }
 }
 
@@ -142,17 +150,16 @@ mod tests {
             names
         };
         for event in [Event::Init, Event::InitApply(topic("a", "new"))] {
-            assert!(list.take(event, &store, &mut writer).is_empty());
+            assert_eq!(list.take(event, &store, &mut writer).count(), 0);
         }
         assert_eq!(names(), ["elsewhere", "goes", "stays"]);
         // The watch restarts in the middle of the list.
         for event in [Event::Init, Event::InitApply(topic("a", "stays"))] {
-            list.take(event, &store, &mut writer);
+            assert_eq!(list.take(event, &store, &mut writer).count(), 0);
         }
         let events = list.take(Event::InitDone, &store, &mut writer);
         assert_eq!(names(), ["elsewhere", "stays"]);
         let described: Vec<String> = events
-            .iter()
             .map(|event| match event {
                 Event::InitApply(topic) => format!("has {}", topic.name_any()),
                 Event::Delete(topic) => format!("lacks {}", topic.name_any()),
