@@ -24,6 +24,7 @@ mod patterns;
 mod peer;
 mod queries;
 mod quorum;
+mod rejection;
 mod reply;
 mod resource_error;
 mod restore_gate;

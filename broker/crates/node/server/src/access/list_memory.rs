@@ -2,7 +2,11 @@
 //!
 //! It is separate from the memory of frames, which a request holds while it waits here.
 
-use barnabas_net::Headroom;
+use std::net::IpAddr;
+use std::sync::Mutex;
+
+use barnabas_net::{Headroom, LogRateLimiter};
+use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::fair::{Account, FairPermit, FairSemaphore};
 use barnabas_security::Principal;
 use barnabas_wire::Extent;
@@ -18,6 +22,8 @@ const CAPACITY_DIVISOR: usize = 4;
 const CAPACITY_MIN: usize = 16 << 20;
 /// The part of the memory limit that one response may take.
 const RESPONSE_DIVISOR: usize = 3;
+/// Rejected requests logged per address and window.
+const WARNINGS_MAX: u32 = 1;
 
 /// The memory that requests with long lists share, first between tenants and then between users.
 #[derive(Debug)]
@@ -25,6 +31,7 @@ pub struct ListMemory {
     pool: FairSemaphore,
     capacity: usize,
     headroom: Option<Headroom>,
+    warnings: Mutex<LogRateLimiter>,
 }
 
 /// A request needs more than all of the [`ListMemory`].
@@ -46,7 +53,8 @@ impl ListMemory {
     pub fn new(headroom: Option<Headroom>) -> Self {
         let limit = headroom.as_ref().map_or(usize::MAX, |it| it.limit);
         let capacity = (limit.saturating_sub(BASE_BYTES) / CAPACITY_DIVISOR).max(CAPACITY_MIN);
-        Self { pool: FairSemaphore::new(capacity, 0), capacity, headroom }
+        let warnings = Mutex::new(LogRateLimiter::new(WARNINGS_MAX));
+        Self { pool: FairSemaphore::new(capacity, 0), capacity, headroom, warnings }
     }
 
     /// Waits for the memory of a request. Cancel safe.
@@ -75,5 +83,10 @@ impl ListMemory {
     /// The limit for a response that can be far larger than its request and the node's state.
     pub(crate) fn response_bytes_max(&self) -> usize {
         self.headroom.as_ref().map_or(usize::MAX, |it| it.limit) / RESPONSE_DIVISOR
+    }
+
+    /// Rate-limits warnings about rejected requests. See [`LogRateLimiter::admit`].
+    pub(crate) fn admit_warning(&self, address: IpAddr, now_ms: i64) -> Option<u64> {
+        self.warnings.lock().unpoisoned().admit(&address, now_ms)
     }
 }

@@ -165,24 +165,6 @@ impl Call {
         BadRequest::Excessive { key: self.context.key, excess }
     }
 
-    /// Responds to a request with too long lists, if this version has an error for the whole
-    /// request. An error for each entry would be as large as the lists.
-    pub(super) fn reject<R: Request>(
-        &self,
-        error: BadRequest,
-    ) -> Result<CompletedRequest, BadRequest> {
-        if !matches!(error, BadRequest::Excessive { .. }) {
-            return Err(error);
-        }
-        let version = self.context.version;
-        let response = R::Response::rejection(ErrorCode::INVALID_REQUEST, &error.to_string());
-        let has_error = |response: &R::Response| {
-            encode_counted_response(R::KEY, version, 0, response, 0)
-                .is_ok_and(|(_, errors)| !errors.failures().is_empty())
-        };
-        self.encode::<R, _>(response.filter(has_error).ok_or(error)?)
-    }
-
     pub(super) fn encode<R, A>(&self, response: A) -> Result<CompletedRequest, BadRequest>
     where
         R: Request,

@@ -9,7 +9,7 @@ use barnabas_server::access::{ListMemory, Principal};
 use barnabas_server::node::HttpApis;
 use barnabas_storage::SimDisk;
 use barnabas_wire::api::describe_configs::DescribeConfigsResource;
-use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
+use barnabas_wire::api::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchRequestTopic};
 use barnabas_wire::api::produce::PartitionProduceData;
 use barnabas_wire::api::{
     self, DescribeConfigsRequest, DescribeUserScramCredentialsRequest, FetchRequest,
@@ -158,6 +158,44 @@ async fn returns_an_error_if_the_response_can_explain_it() {
     let coordinator_keys = vec![String::new(); STATED + 1];
     let request = api::FindCoordinatorRequest { coordinator_keys, ..Default::default() };
     assert!(refusal(&client(&broker), 4, &request).await.contains("in one list"));
+}
+
+#[tokio::test]
+async fn returns_an_error_to_a_fetch_only_if_it_uses_sessions() {
+    let broker = start(1024, &[]).await;
+    let client = client(&broker);
+    let mut request = FetchRequest { session_epoch: 0, ..fetch(STATED + 1) };
+    let expected = api::FetchResponse {
+        error_code: ErrorCode::INVALID_REQUEST,
+        throttle_time_ms: 1_000,
+        ..Default::default()
+    };
+    for version in [7, 17] {
+        assert_eq!(client.try_call(version, &request).await.unwrap(), (expected.clone(), false));
+    }
+    request.session_epoch = -1;
+    for version in [6, 17] {
+        assert!(refusal(&client, version, &request).await.contains("in one list"));
+    }
+}
+
+#[tokio::test]
+async fn returns_an_error_without_a_message_only_in_versions_with_its_code() {
+    let broker = start(1024, &[]).await;
+    let client = client(&broker);
+    let states_filter = vec![String::new(); STATED + 1];
+    let request = api::ListGroupsRequest { states_filter, ..Default::default() };
+    let response = client.call(4, &request).await;
+    assert_eq!((response.error_code, response.groups.len()), (ErrorCode::INVALID_REQUEST, 0));
+
+    let topics = Some(vec![OffsetFetchRequestTopic::default(); STATED + 1]);
+    let request = OffsetFetchRequest { topics, ..Default::default() };
+    let response = client.call(7, &request).await;
+    assert_eq!((response.error_code, response.topics.len()), (ErrorCode::INVALID_REQUEST, 0));
+    assert!(refusal(&client, 1, &request).await.contains("in one list"));
+    let groups = vec![OffsetFetchRequestGroup::default(); STATED + 1];
+    let request = OffsetFetchRequest { groups, ..Default::default() };
+    assert!(refusal(&client, 8, &request).await.contains("in one list"));
 }
 
 #[tokio::test]
