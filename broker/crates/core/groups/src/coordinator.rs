@@ -21,7 +21,7 @@ pub use share::{InitialStates, ShareHeartbeat};
 pub use stats::{GroupProgress, GroupStats};
 pub use streams::StreamsHeartbeat;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
@@ -47,6 +47,8 @@ pub struct Coordinator {
     config: Config,
     cluster: Arc<dyn Cluster>,
     groups: BTreeMap<String, Group>,
+    /// The names of the share groups, so that a topic deletion visits no other group.
+    share_names: BTreeSet<String>,
     offsets: Offsets,
     retained: RetainedOffsets,
     timers: Timers,
@@ -61,6 +63,7 @@ impl Coordinator {
             config,
             cluster: Arc::new(NoCluster),
             groups: BTreeMap::new(),
+            share_names: BTreeSet::new(),
             offsets: Offsets::default(),
             retained: RetainedOffsets::default(),
             timers: Timers::default(),
@@ -201,6 +204,7 @@ impl Coordinator {
 
     pub(crate) fn remove_group(&mut self, name: &str) {
         self.groups.remove(name);
+        self.share_names.remove(name);
     }
 
     pub(crate) fn group(&self, name: &str) -> Option<&Group> {

@@ -108,11 +108,12 @@ impl Coordinator {
             return;
         }
         if *record == ShareRecord::Group(None) {
-            self.groups.remove(name);
+            self.remove_group(name);
             return;
         }
         if !exists {
             self.groups.insert(name.to_owned(), Group::Share(share::Group::new(name)));
+            self.share_names.insert(name.to_owned());
         }
         if let Some(group) = self.groups.get_mut(name).and_then(Group::as_share_mut) {
             group.apply(record.clone());

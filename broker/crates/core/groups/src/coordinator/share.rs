@@ -184,11 +184,19 @@ impl Coordinator {
         self.events.share_rebalances += u64::from(is_rebalance);
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = self.groups.entry(name.to_owned());
-        let group = group.or_insert_with(|| Group::Share(share::Group::new(name)));
+        let group = group.or_insert_with(|| {
+            self.share_names.insert(name.to_owned());
+            Group::Share(share::Group::new(name))
+        });
         if let Some(group) = group.as_share_mut() {
             group.execute(changes, context);
         }
         Ok(())
+    }
+
+    /// The share groups by name, without visiting groups of other types.
+    pub(super) fn all_share_groups(&self) -> impl Iterator<Item = (&String, &share::Group)> {
+        self.share_names.iter().filter_map(|name| Some((name, self.group(name)?.as_share()?)))
     }
 }
 

@@ -84,8 +84,8 @@ impl Coordinator {
         partitions_max: usize,
     ) -> Vec<(String, Partitions)> {
         let mut remaining = partitions_max;
-        let groups = self.groups.iter().filter_map(|(name, group)| {
-            let partitions = &group.as_share()?.states().initialized;
+        let groups = self.all_share_groups().filter_map(|(name, group)| {
+            let partitions = &group.states().initialized;
             remaining = remaining.checked_sub(partitions.values().map(BTreeSet::len).sum())?;
             Some((name.clone(), partitions.clone()))
         });

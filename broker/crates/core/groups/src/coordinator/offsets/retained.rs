@@ -58,8 +58,7 @@ impl Coordinator {
         now_ms: i64,
         output: &mut GroupOutput,
     ) {
-        let groups = self.groups.iter().filter_map(|(name, it)| Some((name, it.as_share()?)));
-        let keys = groups.flat_map(|(name, group)| {
+        let keys = self.all_share_groups().flat_map(|(name, group)| {
             let read = group.states().initialized.keys();
             read.filter_map(move |id| Some(key(name, topics.get(id)?, *id, SHARE_MARK)))
         });

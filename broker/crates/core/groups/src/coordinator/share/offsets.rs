@@ -17,7 +17,6 @@ use crate::assignment::Partitions;
 use crate::cluster::{Cluster, Topic};
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
-use crate::group::Group;
 use crate::output::GroupOutput;
 use crate::share::{self, GroupUpdate};
 
@@ -185,11 +184,10 @@ impl Coordinator {
         now_ms: i64,
         output: &mut GroupOutput,
     ) {
-        let has_state = |group: &Group| {
-            let names = group.as_share().map(|group| &group.states().names);
-            names.is_some_and(|names| topics.keys().any(|topic| names.contains_key(topic)))
+        let has_state = |group: &share::Group| {
+            topics.keys().any(|topic| group.states().names.contains_key(topic))
         };
-        let groups = self.groups.iter().filter(|(_, group)| has_state(group));
+        let groups = self.all_share_groups().filter(|(_, group)| has_state(group));
         let groups: Vec<String> = groups.map(|(name, _)| name.clone()).collect();
         for name in groups {
             let Ok(group) = find(&self.groups, &name) else { continue };

@@ -129,6 +129,18 @@ fn removes_deleted_topics() {
 }
 
 #[test]
+fn removes_deleted_topics_from_a_replayed_group() {
+    let mut fixture = start();
+    with_one_member(&mut fixture);
+    let (mut core, mut output) = (fixture.replayed(), GroupOutput::default());
+    core.create_simple_group("classic").unwrap();
+    assert_eq!(core.share_groups(9, 9), [(GROUP.to_owned(), all_partitions())]);
+    core.share_topics_deleted(&[(id("t"), "t".to_owned())].into(), fixture.now_ms, &mut output);
+    assert_eq!(output.records.len(), 1);
+    assert_eq!(core.share_groups(9, 9), [(GROUP.to_owned(), Partitions::new())]);
+}
+
+#[test]
 fn rereads_restored_topic_only_if_it_read_the_deleted_one() {
     for (source, sees_deletion, expected) in [("old", true, 0), ("old", false, 0), ("u", true, -1)]
     {
