@@ -211,13 +211,13 @@ impl<'a> CoreMut<'a> {
     }
 
     fn publish(&mut self) {
-        let Watched { partition, watchers } = &mut *self.state;
-        let after = partition.ends();
+        let after = self.state.partition.ends();
         let before = std::mem::replace(&mut self.published, after);
         let has_committed = after.high_watermark > before.high_watermark;
+        let is_awaited = has_committed && self.state.awaits_marker();
+        let Watched { partition, watchers } = &mut *self.state;
         let mut has_released = false;
         if has_committed {
-            let is_awaited = watchers.iter().any(|it| it.bound == FetchBound::LastStable);
             let unstable = is_awaited.then(|| self.log.first_unstable_offset());
             self.log.set_high_watermark(after.high_watermark);
             has_released = unstable.is_some_and(|it| it != self.log.first_unstable_offset());
