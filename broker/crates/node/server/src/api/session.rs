@@ -125,7 +125,7 @@ impl ClientSession {
             && self.has_cluster_action(principal)
             && is_inter_broker(frame)
         {
-            login.mark_as_node();
+            login.record_node_traffic();
         }
     }
 
@@ -238,8 +238,8 @@ impl Session for ClientSession {
         let registration = self.registration.get().filter(|_| !self.is_delegated());
         registration.zip(self.authenticated()).is_some_and(|(registration, principal)| {
             let principal = principal.with_tenant(self.tenant());
-            let client_id = registration.login.client_id();
-            peer::is_node(&self.node, &self.connection, &principal, client_id.as_bytes())
+            let login = &registration.login;
+            login.with_client_id(|id| peer::is_node(&self.node, &self.connection, &principal, id))
         })
     }
 

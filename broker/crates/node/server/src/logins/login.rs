@@ -47,7 +47,7 @@ pub(crate) struct Login {
     identity: Mutex<Identity>,
     client_id: ArcSwap<Vec<u8>>,
     /// Whether the peer replicates, or forwards requests.
-    is_node: AtomicBool,
+    has_node_traffic: AtomicBool,
     since_ms: i64,
     active_ms: AtomicI64,
     requests: AtomicU64,
@@ -77,7 +77,7 @@ impl Login {
             tls,
             identity: Mutex::new(identity),
             client_id: ArcSwap::default(),
-            is_node: false.into(),
+            has_node_traffic: false.into(),
             since_ms: now_ms,
             active_ms: now_ms.into(),
             requests: 0.into(),
@@ -114,15 +114,21 @@ impl Login {
         add(&self.bytes_out, bytes);
     }
 
-    pub(crate) fn mark_as_node(&self) {
-        self.is_node.store(true, Relaxed);
+    pub(crate) fn record_node_traffic(&self) {
+        self.has_node_traffic.store(true, Relaxed);
     }
 
-    pub(crate) fn is_node(&self) -> bool {
-        self.connection.role == ListenerRole::Controller || self.is_node.load(Relaxed)
+    /// Whether samples of clients' traffic leave the connection out.
+    pub(super) fn has_node_traffic(&self) -> bool {
+        self.connection.role == ListenerRole::Controller || self.has_node_traffic.load(Relaxed)
     }
 
-    pub(crate) fn client_id(&self) -> String {
+    /// Reads the client ID without copying it.
+    pub(crate) fn with_client_id<T>(&self, read: impl FnOnce(&[u8]) -> T) -> T {
+        read(self.client_id.load().as_slice())
+    }
+
+    pub(super) fn client_id(&self) -> String {
         String::from_utf8_lossy(&self.client_id.load()).into_owned()
     }
 

@@ -35,7 +35,7 @@ impl Sample {
     /// Counts a login that closes, or is open at the end. Nodes are left out, because replication
     /// would outrank the producer that causes it.
     pub(super) fn add(&self, id: u64, login: &Login) {
-        if login.is_node() || !self.viewer.sees(login) {
+        if login.has_node_traffic() || !self.viewer.sees(login) {
             return;
         }
         let address = login.connection.peer.ip().to_canonical();
