@@ -72,6 +72,27 @@ pub(super) fn claims(
     claims
 }
 
+/// A cheap filter before [`claims`]: `false` only if the resource claims nothing but one user, and
+/// that user is not among `names`.
+#[must_use]
+pub(super) fn may_claim(
+    resource: &KafkaUser,
+    last_status: Option<&KafkaUserStatus>,
+    names: &BTreeSet<&str>,
+) -> bool {
+    let user_name = resource.user_name();
+    let name: &str = &user_name;
+    let holds_more = |status: &KafkaUserStatus| {
+        !status.service_accounts.is_empty()
+            || !status.groups.is_empty()
+            || status.user_name.as_deref().is_some_and(|held| held != name)
+    };
+    names.contains(name)
+        || !resource.spec.authentication.service_accounts.is_empty()
+        || !resource.spec.group_configs.is_empty()
+        || last_status.is_some_and(holds_more)
+}
+
 fn of_kind(
     in_spec: &[String],
     held: &BTreeSet<String>,
@@ -385,5 +406,28 @@ mod tests {
         let single = resource(&json!({}), &json!({"authentication": {"type": "service-account"}}));
         let has = BTreeSet::from([account("app")]);
         assert_eq!(write_ahead_status(&single, None, &has), None, "this name never changes");
+    }
+
+    #[test]
+    fn filter_drops_only_resources_whose_single_user_is_another() {
+        let plain: KafkaUser = serde_json::from_value(json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1",
+            "kind": "KafkaUser",
+            "metadata": {"namespace": "kafka", "name": "app"},
+            "spec": {"clusterRef": {"name": "events"}, "authentication": {"type": "tls"}},
+        }))
+        .unwrap();
+        let others = BTreeSet::from(["other"]);
+        assert!(may_claim(&plain, None, &BTreeSet::from(["app"])));
+        assert!(!may_claim(&plain, None, &others));
+        for (held, expected) in [
+            (json!({"userName": "app"}), false),
+            (json!({"userName": "former"}), true),
+            (json!({"serviceAccounts": ["web"]}), true),
+            (json!({"groups": ["billing"]}), true),
+        ] {
+            let held: KafkaUserStatus = serde_json::from_value(held).unwrap();
+            assert_eq!(may_claim(&plain, Some(&held), &others), expected, "{held:?}");
+        }
     }
 }

@@ -147,8 +147,15 @@ impl UserReconciler {
         let entities: BTreeSet<&Entity> =
             claimants.iter().flat_map(|it| &it.claims).map(|claim| &claim.entity).collect();
         let uids: BTreeSet<Option<String>> = claimants.iter().map(|it| it.resource.uid()).collect();
+        let names = entities.iter().filter_map(|entity| match entity {
+            Entity::User(name) => Some(name.as_str()),
+            Entity::Group(_) => None,
+        });
+        let names: BTreeSet<&str> = names.collect();
         let mut others = self.context.members_of(&self.key);
-        others.retain(|resource| !uids.contains(&resource.uid()));
+        others.retain(|it| {
+            ownership::may_claim(it, self.last_status(it), &names) && !uids.contains(&it.uid())
+        });
         let others = others.iter().map(|it| self.claimant(it, decisions));
         let others: Vec<Claimant> = others
             .filter(|other| other.claims.iter().any(|claim| entities.contains(&claim.entity)))
@@ -231,11 +238,13 @@ impl UserReconciler {
             UsageKind::Users,
             std::mem::take(&mut decisions.used),
         );
-        let members = self.context.members_of(&self.key);
-        let newcomers = members
-            .iter()
-            .filter(|it| !it.is_cross_namespace() && !is_deleted(it) && !self.is_taken_over(it));
-        tenancy::reserve_tenant_users(newcomers, &tenant_users, &mut decisions);
+        if !tenant_users.is_empty() {
+            let members = self.context.members_of(&self.key);
+            let newcomers = members.iter().filter(|it| {
+                !it.is_cross_namespace() && !is_deleted(it) && !self.is_taken_over(it)
+            });
+            tenancy::reserve_tenant_users(newcomers, &tenant_users, &mut decisions);
+        }
         let (client, tenants) = (&self.context.client, &self.context.tenants);
         tenants.reserve_names(client, &self.key, batch, &tenant_users, &mut decisions).await;
         decisions
@@ -411,7 +420,7 @@ impl UserReconciler {
 
     /// The status that was written last.
     fn last_status<'a>(&'a self, resource: &'a KafkaUser) -> Option<&'a KafkaUserStatus> {
-        let written = resource.uid().and_then(|uid| self.written.get(&uid));
+        let written = resource.metadata.uid.as_ref().and_then(|uid| self.written.get(uid));
         written.or(resource.status.as_ref())
     }
 }
