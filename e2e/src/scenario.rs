@@ -235,9 +235,6 @@ const QUEUE: &[Scenario] = &[
     Scenario { name: "zone-failure", isolation: Isolation::ALONE, run: zone_failure::run },
 ];
 
-/// The scenario with 20,000 resources, whose namespace takes minutes to remove.
-const LARGEST: &str = "operator-capacity-large";
-
 /// Slow scenarios that run only when named.
 const LONG: &[Scenario] = &[
     Scenario { name: "user-scalability", isolation: Isolation::ALONE, run: user_scalability::run },
@@ -245,7 +242,11 @@ const LONG: &[Scenario] = &[
     Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
     Scenario { name: "team-limits", isolation: Isolation::ALONE, run: team_limits::run },
     Scenario { name: "small-volumes", isolation: Isolation::ALONE, run: small_volumes::run },
-    Scenario { name: LARGEST, isolation: Isolation::ALONE, run: operator_capacity::large },
+    Scenario {
+        name: "operator-capacity-large",
+        isolation: Isolation::ALONE,
+        run: operator_capacity::large,
+    },
 ];
 
 /// Scaling, rebalancing, rollouts and capacity. They run in the `day-2` stage, or when named.
@@ -586,9 +587,10 @@ fn clean_up(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.kubectl(&arguments).map(|_| ())
 }
 
-/// Waits until a namespace is gone.
+/// Waits until a namespace is gone. That of a [`LONG`] scenario may hold thousands of resources.
 fn await_removal(kubernetes: &Kubernetes, namespace: &str) -> Result<()> {
-    let timeout = if namespace == LARGEST { "--timeout=1800s" } else { "--timeout=180s" };
+    let is_long = LONG.iter().any(|scenario| scenario.name == namespace);
+    let timeout = if is_long { "--timeout=1800s" } else { "--timeout=180s" };
     let namespace = format!("namespace/{namespace}");
     kubernetes.kubectl(&["wait", &namespace, "--for=delete", timeout]).map(|_| ())
 }
