@@ -41,7 +41,8 @@ pub(super) fn create(
     runtime.block_on(async {
         let client = fixture.kubernetes.client().await?;
         let api = &Api::<DynamicObject>::namespaced_with(client, &fixture.namespace, &resource);
-        let mut seen = pin!(watcher(api.clone(), watcher::Config::default()).applied_objects());
+        let events = watcher(api.clone(), watcher::Config::default()).default_backoff();
+        let mut seen = pin!(events.applied_objects());
         let mut awaited: BTreeSet<&String> = specs.keys().collect();
         let started_at = Instant::now();
         let created = futures::stream::iter(specs)
@@ -53,7 +54,8 @@ pub(super) fn create(
             .try_for_each(|_| ready(Ok(())));
         let all_ready = async {
             while !awaited.is_empty() {
-                let object = seen.try_next().await?.context("the watch ended")?;
+                // A watch that falls behind reports an error, and then lists again.
+                let Ok(object) = seen.next().await.context("the watch ended")? else { continue };
                 if is_ready(&object) {
                     awaited.remove(&object.name_any());
                 }
