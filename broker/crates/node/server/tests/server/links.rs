@@ -14,8 +14,10 @@ use barnabas_net::ListenerRole;
 use barnabas_server::access::{Operation, Principal, ResourceType};
 use barnabas_server::http::HttpServer;
 use barnabas_server::{Node, links};
-use barnabas_wire::api::DeleteGroupsRequest;
+use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
+use barnabas_wire::api::{DeleteGroupsRequest, OffsetFetchRequest};
 use barnabas_wire::{ErrorCode, Uuid};
+use futures::future::join_all;
 
 use self::cluster::{Cluster, TOPIC};
 use crate::support::{LocalClient, TIMEOUT, connection, deny_by_default, records, requests};
@@ -111,6 +113,39 @@ async fn copies_records_and_offsets_into_read_only_topics() {
     let topics = target.client.linked_topics(&[TOPIC.into(), "other".into()]).await.unwrap();
     assert!(topics.values().map(|it| it.access).eq([TopicAccess::Mirroring]));
     assert_eq!(target.produce(0).await.unwrap_err().code(), Some(ErrorCode::POLICY_VIOLATION));
+}
+
+#[tokio::test]
+async fn copies_the_offsets_of_10_000_groups_with_short_names() {
+    let (source, target) = Box::pin(unlinked()).await;
+    // Loads the coordinators.
+    for group in GROUPS {
+        until(&target, true, async || source.commit(group, 1).await).await;
+    }
+    let ids = Vec::from_iter((0..10_000).map(|id| id.to_string()));
+    for chunk in ids.chunks(500) {
+        let commit = |id: &String| requests::offset_commit(id, TOPIC, Uuid::ZERO, 1);
+        let commits = Vec::from_iter(chunk.iter().map(commit));
+        // The broker that is not a group's coordinator rejects the commit.
+        for member in &source.members {
+            join_all(commits.iter().map(|request| member.call(8, request))).await;
+        }
+    }
+    target.client.put_link(LINK, &definition(&source), None).await.unwrap();
+    until(&target, Some((1, -1)), async || target.committed("9999").await).await;
+
+    let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
+    let groups = ids.into_iter().map(group).collect();
+    let request = OffsetFetchRequest { groups, ..Default::default() };
+    until(&target, 10_000, async || {
+        let mut copied = 0;
+        for member in &target.members {
+            let topics = member.call(8, &request).await.groups.into_iter().flat_map(|it| it.topics);
+            copied += topics.filter(|it| it.partitions[0].committed_offset == 1).count();
+        }
+        copied
+    })
+    .await;
 }
 
 #[tokio::test]

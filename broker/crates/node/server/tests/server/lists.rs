@@ -313,6 +313,31 @@ async fn limits_the_record_errors_of_a_produce() {
     assert_eq!(results.iter().map(|it| it.record_errors.len()).sum::<usize>(), 10_000);
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn exports_the_memory_of_a_response_until_it_is_read() {
+    use barnabas_server::http::HttpServer;
+
+    let broker = start(1024, &[]).await;
+    let gauge = |name: &str| -> usize {
+        let (text, prefix) = (broker.node.metrics(), format!("barnabas_{name} "));
+        text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap().parse().unwrap()
+    };
+    let until_unread = async |is_unread: bool| {
+        while (gauge("unread_response_bytes") > 0) != is_unread {
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    };
+    // The response exceeds the socket buffers.
+    let request = describe(2, "t", 10_000);
+    let mut socket = broker.connect().await;
+    socket.send(4, &request).await;
+    timeout(TIMEOUT, until_unread(true)).await.unwrap();
+    assert_eq!(gauge("responses_waiting"), 0);
+    assert!(socket.frame().await.unwrap().len() > 8 * MIB);
+    timeout(TIMEOUT, until_unread(false)).await.unwrap();
+}
+
 #[tokio::test]
 async fn describes_configs_in_pieces_up_to_a_share_of_the_memory() {
     let broker = start(12, &[("retention.ms", "5")]).await;
