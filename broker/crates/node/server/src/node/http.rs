@@ -1,5 +1,7 @@
 //! A node's health and metrics for the HTTP listener.
 
+use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::min_isr::MIN_ISR;
 use barnabas_metrics::LogState;
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_runtime::Unpoisoned;
@@ -18,7 +20,12 @@ impl HttpServer for Node {
         let live = self.cluster.config(&image);
         let gauges = &self.monitoring.metrics.gauges;
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
-        let min_isr = |topic: &str| live.topic_of(&image, topic).min_insync_replicas;
+        // Resolving all configs of every topic would be most of a scrape's cost.
+        let default_min_isr = live.topic(None).min_insync_replicas;
+        let min_isr = |topic: &str| {
+            let own = image.configs.value(&ConfigResource::topic(topic), MIN_ISR);
+            own.and_then(|it| it.parse().ok()).unwrap_or(default_min_isr)
+        };
         let log = |topic, partition| {
             let replica = self.replicas.partitions.get(&PartitionKey { topic, partition });
             replica.map(|replica| log_state(&replica))

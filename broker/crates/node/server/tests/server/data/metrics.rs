@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use barnabas_records::BatchOptions;
 use barnabas_server::http::HttpServer;
+use barnabas_wire::Uuid;
 use regex::Regex;
 
 use super::server::{self, batch, fetch};
-use crate::support::requests;
+use crate::support::{records, requests};
 
 /// The non-JVM broker metrics that Strimzi's Kafka dashboards query.
 const STRIMZI_METRICS: &[&str] = &[
@@ -148,4 +149,19 @@ async fn reports_client_software() {
     let expected = "kafka_server_socket_server_metrics_connections_software{\
          clientSoftwareName=\"java\",clientSoftwareVersion=\"3.1.0\",listener=\"PLAINTEXT\"} 1";
     assert!(server.node.metrics().lines().any(|line| line == expected));
+}
+
+#[tokio::test]
+async fn compares_the_isr_with_each_topics_own_minimum() {
+    let server = server::start(1, &[]).await;
+    let mut metadata = records::topic("lenient", Uuid([7; 16]), 1, &[1, 2]);
+    metadata.extend(records::topic("strict", Uuid([8; 16]), 1, &[1, 2]));
+    metadata.extend(records::configs("strict", &[("min.insync.replicas", " 2")]));
+    server.commit(&metadata).await;
+    let text = server.node.metrics();
+    for (topic, value) in [("lenient", 0), ("strict", 1)] {
+        let labels = format!("{{partition=\"0\",topic=\"{topic}\"}}");
+        let line = format!("kafka_cluster_partition_atminisr{labels} {value}");
+        assert!(text.lines().any(|it| it == line), "{line}");
+    }
 }
