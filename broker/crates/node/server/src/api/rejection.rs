@@ -4,9 +4,8 @@
 use barnabas_net::CompletedRequest;
 use barnabas_wire::api::{
     CreateDelegationTokenResponse, DescribeDelegationTokenResponse, ElectLeadersResponse,
-    FetchRequest, FetchResponse, JoinGroupResponse, LeaveGroupResponse,
-    ListConfigResourcesResponse, ListGroupsResponse, ListTransactionsResponse,
-    OffsetDeleteResponse, OffsetFetchResponse, SyncGroupResponse,
+    JoinGroupResponse, LeaveGroupResponse, ListConfigResourcesResponse, ListGroupsResponse,
+    ListTransactionsResponse, OffsetDeleteResponse, OffsetFetchResponse, SyncGroupResponse,
 };
 use barnabas_wire::{ApiKey, ErrorCode, Message, Request, encode_counted_response};
 
@@ -14,8 +13,6 @@ use super::call::{BadRequest, Call};
 use super::reply::Reply;
 
 const CODE: ErrorCode = ErrorCode::INVALID_REQUEST;
-/// The Java consumer repeats a rejected fetch without a backoff.
-const FETCH_THROTTLE_MS: i32 = 1_000;
 
 impl Call {
     /// Responds with an error if the lists are too long and the client will see that error.
@@ -33,8 +30,8 @@ impl Call {
         }
     }
 
-    /// Leaves out Metadata and DescribeLogDirs, whose error code some clients ignore, and the APIs
-    /// that only nodes use.
+    /// Leaves out Fetch, Metadata and DescribeLogDirs, whose error code clients can overlook, and
+    /// the APIs that only nodes use.
     fn reject_without_message(&self, error: BadRequest) -> Result<CompletedRequest, BadRequest> {
         macro_rules! code_in {
             ($response:ident) => {
@@ -42,14 +39,6 @@ impl Call {
             };
         }
         match self.context.key {
-            ApiKey::Fetch if self.uses_fetch_session() => {
-                let response = FetchResponse {
-                    error_code: CODE,
-                    throttle_time_ms: FETCH_THROTTLE_MS,
-                    ..FetchResponse::default()
-                };
-                self.reject_with(response, error)
-            }
             ApiKey::CreateDelegationToken => code_in!(CreateDelegationTokenResponse),
             ApiKey::DescribeDelegationToken => code_in!(DescribeDelegationTokenResponse),
             ApiKey::ElectLeaders => code_in!(ElectLeadersResponse),
@@ -63,13 +52,6 @@ impl Call {
             ApiKey::SyncGroup => code_in!(SyncGroupResponse),
             _ => Err(error),
         }
-    }
-
-    /// Only sessions (KIP-227) make a client check a fetch's own error code. librdkafka has none,
-    /// and would see a successful fetch without records.
-    fn uses_fetch_session(&self) -> bool {
-        let outline = self.body.outline::<FetchRequest>(self.context.version, usize::MAX);
-        outline.is_ok_and(|(request, _)| request.session_epoch >= 0)
     }
 
     /// Sends `response`, unless this version lacks its error code.

@@ -161,25 +161,6 @@ async fn returns_an_error_if_the_response_can_explain_it() {
 }
 
 #[tokio::test]
-async fn returns_an_error_to_a_fetch_only_if_it_uses_sessions() {
-    let broker = start(1024, &[]).await;
-    let client = client(&broker);
-    let mut request = FetchRequest { session_epoch: 0, ..fetch(STATED + 1) };
-    let expected = api::FetchResponse {
-        error_code: ErrorCode::INVALID_REQUEST,
-        throttle_time_ms: 1_000,
-        ..Default::default()
-    };
-    for version in [7, 17] {
-        assert_eq!(client.try_call(version, &request).await.unwrap(), (expected.clone(), false));
-    }
-    request.session_epoch = -1;
-    for version in [6, 17] {
-        assert!(refusal(&client, version, &request).await.contains("in one list"));
-    }
-}
-
-#[tokio::test]
 async fn returns_an_error_without_a_message_only_in_versions_with_its_code() {
     let broker = start(1024, &[]).await;
     let client = client(&broker);
