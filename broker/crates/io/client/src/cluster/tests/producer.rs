@@ -171,7 +171,7 @@ async fn bounds_the_size_of_requests_and_waits_out_each_throttle() {
     mock.state().throttle_time_ms = 60_000;
     let sized =
         |(index, kib): (i32, usize)| (index, vec![batch(Codec::None, [vec![0; kib << 10]])]);
-    let all = (0..).zip([500, 500, 1500, 1]).map(sized).collect();
+    let all = (0..).zip([900, 900, 2500, 1]).map(sized).collect();
     client.producer("t", Delivery::All).send(all).await;
     assert_eq!(mock.requests(), ["b1 [0, 1]", "b1 [2]", "b1 [3]"]);
     assert_eq!(started.elapsed(), 120 * SECOND);

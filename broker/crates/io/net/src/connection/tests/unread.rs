@@ -207,7 +207,10 @@ async fn client_overtakes_stalled_ones_until_a_response_blocks() {
     let node = node();
     let mut tool = Client::send(&node, CLIENT, QUERY, 1).await;
     tool.read(1).await;
-    let _stalled = Client::many(&node, CLIENT, QUERY, 200).await;
+    let mut stalled = Vec::new();
+    for _ in 0..200 {
+        stalled.push(Client::send(&node, CLIENT, QUERY, 70).await);
+    }
     wait(1).await;
     for (kib, waits) in [(1, false), (1, false), (100, false), (1, true)] {
         tool.stream.write_all(&frame(QUERY, kib)).await.unwrap();
