@@ -10,6 +10,10 @@ const SAMPLE_MS: u64 = 100;
 /// The part of the free memory that each pool gets: requests, long lists, query responses and other
 /// responses.
 const SHARE_DIVISOR: usize = 4;
+/// The part of the limit that never counts as free, for what no pool sees coming: the pages of the
+/// executable, a zstd window, and a response that outgrows its reservation.
+const RESERVE_DIVISOR: usize = 4;
+const RESERVE_MAX: usize = 64 << 20;
 /// The part of the limit that always counts as free, so that a full node still serves clients.
 const FLOOR_DIVISOR: usize = 16;
 
@@ -39,13 +43,14 @@ impl Headroom {
         Self { limit, resident, created: Instant::now(), next_sample_ms, free }
     }
 
-    /// The bytes that the process does not use.
+    /// The bytes that the process does not use, without the reserve.
     fn free(&self) -> usize {
         let now_ms = u64::try_from(self.created.elapsed().as_millis()).unwrap_or_default();
         if now_ms >= self.next_sample_ms.load(Ordering::Relaxed) {
             self.next_sample_ms.store(now_ms + SAMPLE_MS, Ordering::Relaxed);
             if let Some(resident) = (self.resident)() {
-                self.free.store(self.limit.saturating_sub(resident), Ordering::Relaxed);
+                let usable = self.limit - (self.limit / RESERVE_DIVISOR).min(RESERVE_MAX);
+                self.free.store(usable.saturating_sub(resident), Ordering::Relaxed);
             }
         }
         self.free.load(Ordering::Relaxed).max(self.limit / FLOOR_DIVISOR)
@@ -79,7 +84,7 @@ mod tests {
     async fn share_follows_the_resident_memory() {
         static RESIDENT: AtomicUsize = AtomicUsize::new(0);
         let headroom = Headroom::new(256, || Some(RESIDENT.load(Ordering::Relaxed)));
-        for (resident, share) in [(16, 60), (156, 25), (300, 4), (56, 50)] {
+        for (resident, share) in [(16, 44), (156, 9), (300, 4), (56, 34)] {
             RESIDENT.store(resident, Ordering::Relaxed);
             tokio::time::advance(Duration::from_millis(SAMPLE_MS)).await;
             assert_eq!(headroom.share(), share);

@@ -310,8 +310,8 @@ mod tests {
             assert_eq!(memory.used(), held * MIB / 4);
             (held, memory.request_bytes_max() / MIB)
         };
-        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(100 * MIB))), (32, 32));
-        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(224 * MIB))), (8, 16));
+        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(36 * MIB))), (32, 32));
+        assert_eq!(admitted(Headroom::new(256 * MIB, || Some(160 * MIB))), (8, 16));
     }
 
     #[test]

@@ -106,7 +106,7 @@ fn every_list_fits_into_1_gib_at_the_stated_count() {
 
 #[test]
 fn list_memory_shrinks_with_the_free_memory() {
-    let memory = ListMemory::new(Some(Headroom::new(1024 * MIB, || Some(824 * MIB))));
+    let memory = ListMemory::new(Some(Headroom::new(1024 * MIB, || Some(760 * MIB))));
     let reserve = |mib: usize| {
         let extent = Extent { memory: mib * MIB / 8, ..Extent::default() };
         memory.reserve(&Principal::anonymous(), extent).now_or_never()

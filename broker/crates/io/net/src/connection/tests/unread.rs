@@ -92,7 +92,7 @@ impl Session for Peer {
 fn node() -> Arc<Connections> {
     let limits = Limits { scales_queued_bytes: true, ..Limits::default() };
     let admitted = ConnectionLimits { total: 1_000, ..ConnectionLimits::default() };
-    let headroom = Headroom::new(64 * SHARE, || Some(60 * SHARE));
+    let headroom = Headroom::new(64 * SHARE, || Some(44 * SHARE));
     Arc::new(Connections::with_headroom(limits, admitted, Some(headroom)))
 }
 
