@@ -9,10 +9,11 @@ mod separator;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use barnabas_client::cluster::{Delivery, Partitioner, Produced, Producer};
+use barnabas_client::cluster::{Delivery, Failure, Partitioner, Produced, Producer};
 use barnabas_records::Codec;
 use barnabas_registry_client::RegistryClient;
 use barnabas_runtime::machine;
+use barnabas_wire::ErrorCode;
 use clap::{ArgGroup, Args};
 use futures::FutureExt;
 use futures::future::try_join;
@@ -154,7 +155,7 @@ impl InputProgress {
             let Some((seen, stored, failure)) = partitions.get_mut(partition) else { continue };
             *seen += 1;
             let failure = failure.filter(|_| *seen > *stored);
-            error = error.or(failure.map(|it| &it.error));
+            error = error.or_else(|| failure.map(|it| locate(it, *number)));
             if error.is_none() {
                 *self = Self { records: self.records + 1, last_line: *number };
             } else if failure
@@ -163,8 +164,23 @@ impl InputProgress {
                 in_flight = Some(*number);
             }
         }
-        error.map_or(Ok(()), |error| Err(self.explain(&Error::from(error.clone()), in_flight)))
+        error.map_or(Ok(()), |error| Err(self.explain(&error, in_flight)))
     }
+}
+
+/// The error of a batch that starts at `line`. Resuming at a record that is too large would fail
+/// again, and store the lines after it once more.
+fn locate(failure: &Failure, line: u64) -> Error {
+    let error = Error::from(failure.error.clone());
+    let is_too_large = failure.error.code() == Some(ErrorCode::MESSAGE_TOO_LARGE);
+    // `--file` has a single line, and no `--skip-lines`.
+    if !is_too_large || failure.records > 1 || line == 1 {
+        return error;
+    }
+    Error::Failed(format!(
+        "{error}\nLine {line} is too large. Shorten it first, or leave it out with --skip-lines \
+         {line}."
+    ))
 }
 
 /// `registry` is set if records are encoded.
@@ -224,8 +240,7 @@ async fn send(producer: &Producer<'_>, mut rounds: Rounds) -> Result<InputProgre
 
 #[cfg(test)]
 mod tests {
-    use barnabas_client::cluster::{Appended, Failure, Rejection};
-    use barnabas_wire::ErrorCode;
+    use barnabas_client::cluster::{Appended, Rejection};
     use clap::Parser;
 
     use super::*;
@@ -253,6 +268,18 @@ mod tests {
         let sent = InputProgress { records: 5, last_line: 7 };
         assert!(sent.explain(&error, None).to_string().ends_with("--skip-lines 7."));
         assert!(sent.explain(&error, Some(12)).to_string().contains("up to line 12 may"));
+    }
+
+    #[test]
+    fn names_the_line_that_is_too_large() {
+        let error = Rejection::check("t", ErrorCode::MESSAGE_TOO_LARGE, None).unwrap_err().into();
+        let appended = vec![Appended { base_offset: 0, records: 1, log_append_time_ms: None }];
+        let produced = Produced { appended, failure: Some(Failure { records: 1, error }) };
+        let lines = [(1, 0), (3, 0), (4, 0)];
+        let error = InputProgress::default().advance(&lines, &[(0, produced)].into()).unwrap_err();
+        let text = error.to_string();
+        let advice = "Line 3 is too large. Shorten it first, or leave it out with --skip-lines 3.";
+        assert!(text.contains(advice) && text.ends_with("--skip-lines 1."), "{text}");
     }
 
     #[test]
