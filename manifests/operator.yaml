@@ -393,7 +393,7 @@ spec:
           periodSeconds: 2
         resources:
           limits:
-            memory: 128Mi
+            memory: 256Mi
           requests:
             cpu: 100m
             memory: 32Mi

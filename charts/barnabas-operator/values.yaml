@@ -83,7 +83,7 @@ crds:
 # partitions.
 resources:
   requests: {cpu: 100m, memory: 32Mi}
-  limits: {memory: 128Mi}
+  limits: {memory: 256Mi}
 
 # Additional labels of the operator pods and the uninstall Job's pod.
 podLabels: {}

@@ -1,5 +1,5 @@
 //! Measures the operator with thousands of KafkaTopics and KafkaUsers on three brokers. Fails if it
-//! does not stay within the chart's default memory limit.
+//! needs more memory than expected, which at the largest size is the chart's default limit.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,18 +7,17 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::usage::{self, PeakRss};
-use barnabas_testkit::{deployment, ensure, repository};
+use barnabas_testkit::{ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{Fixture, NO_DNS_WAIT, READY_TIMEOUT, cluster_with};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 use crate::scenario::user_scalability::{self, CLUSTER, LISTENERS};
 use crate::scenario::{bulk, operator};
 
 const POOLS: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
 const USUAL: Size = Size { topics: 5_000, users: 1_000, times_edits: false };
+const USUAL_MIB_MAX: f64 = 128.0;
 const LARGE: Size = Size { topics: 10_000, users: 10_000, times_edits: true };
-/// Lets an operator that exceeds the default limit survive, so that its peak can be measured.
-const RAISED_LIMIT: &str = "resources.limits.memory=1Gi";
 /// Time for the last writes and the first resyncs, before the operator counts as at rest.
 const SETTLING: Duration = Duration::from_secs(60);
 /// Long enough for several paced resyncs.
@@ -32,19 +31,15 @@ struct Size {
 }
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    measure(fixture, USUAL)
+    measure(fixture, USUAL, USUAL_MIB_MAX)
 }
 
-/// The limit stays raised until the next installation, because the operator still has to release
-/// all resources after the scenario.
 pub(super) fn large(fixture: &Fixture<'_>) -> Result<()> {
-    deployment::install(&fixture.kubernetes, &[NO_DNS_WAIT, RAISED_LIMIT])?;
-    operator::await_leader(fixture)?;
-    measure(fixture, LARGE)
+    measure(fixture, LARGE, default_limit_mib()?)
 }
 
 /// Prints each figure as soon as it is known, so that a later failure does not lose it.
-fn measure(fixture: &Fixture<'_>, size: Size) -> Result<()> {
+fn measure(fixture: &Fixture<'_>, size: Size, mib_max: f64) -> Result<()> {
     fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let pid = operator_pid(fixture).context("no operator runs")?;
@@ -63,14 +58,13 @@ fn measure(fixture: &Fixture<'_>, size: Size) -> Result<()> {
     if size.times_edits {
         measure_edits(fixture)?;
     }
-    let (peak_mib, limit) = (peak.mib(), default_limit_mib()?);
+    let peak_mib = peak.mib();
     report(fixture, "peak resident memory", peak_mib, "MiB");
-    report(fixture, "the chart's default memory limit", limit, "MiB");
     let (restart_s, restart_mib) = measure_restart(fixture, pid, size)?;
     report(fixture, "restart to a new topic and user", restart_s, "s");
     report(fixture, "peak resident memory after it", restart_mib, "MiB");
     let used = peak_mib.max(restart_mib);
-    ensure!(used <= limit, "the operator takes {used:.0} MiB, and the chart allows {limit}");
+    ensure!(used <= mib_max, "the operator takes {used:.0} MiB, more than {mib_max}");
     Ok(())
 }
 
