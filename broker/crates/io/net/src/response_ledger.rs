@@ -78,6 +78,8 @@ pub(super) struct Ledger {
     holders: BTreeMap<u64, (Holder, Option<Eviction>)>,
     reservations: BTreeMap<u64, Reservation>,
     tenants: BTreeMap<Tenant, Usage>,
+    /// The waiters that may start ahead of the queue.
+    overtakers: BTreeMap<u64, Tenant>,
     held: usize,
     reserved: usize,
 }
@@ -153,6 +155,7 @@ impl Ledger {
             self.credit(&reservation.tenant, reservation.bytes);
         } else if let Some(usage) = self.tenants.get_mut(tenant) {
             usage.waiters.remove(&id);
+            self.overtakers.remove(&id);
             self.credit(tenant, 0);
         }
     }
@@ -168,6 +171,11 @@ impl Ledger {
     /// Starts turns while there is room, first for the tenant that holds the least. The size of a
     /// response is not known in advance, so the last one can exceed the share.
     pub(super) fn grant(&mut self, share: usize, now: Instant) {
+        while self.has_room_to_overtake(share)
+            && let Some((id, tenant)) = self.overtakers.pop_first()
+        {
+            self.start_turn(id, tenant, now, true);
+        }
         let equal_part = self.equal_part(share);
         loop {
             let next = self.tenants.iter().filter(|(_, usage)| !usage.waiters.is_empty());
@@ -183,17 +191,23 @@ impl Ledger {
         }
     }
 
-    /// Starts a waiter's turn ahead of the queue, if that leaves half a share to other tenants.
-    pub(super) fn overtake(&mut self, id: u64, tenant: &Tenant, share: usize, now: Instant) {
-        let overtaking = self.reservations.values().filter(|it| it.has_overtaken);
-        if self.held + self.reserved < share + share / 2 && overtaking.count() < OVERTAKING_MAX {
-            self.start_turn(id, tenant.clone(), now, true);
+    /// Lets a waiter start ahead of the queue.
+    pub(super) fn let_overtake(&mut self, id: u64, tenant: &Tenant) {
+        if !self.is_granted(id) {
+            self.overtakers.insert(id, tenant.clone());
         }
+    }
+
+    /// Leaves half a share to other tenants.
+    fn has_room_to_overtake(&self, share: usize) -> bool {
+        let overtaking = self.reservations.values().filter(|it| it.has_overtaken);
+        self.held + self.reserved < share + share / 2 && overtaking.count() < OVERTAKING_MAX
     }
 
     fn start_turn(&mut self, id: u64, tenant: Tenant, now: Instant, has_overtaken: bool) {
         let Some(usage) = self.tenants.get_mut(&tenant) else { return };
         let Some(Waiter { bytes, lasts, waker, .. }) = usage.waiters.remove(&id) else { return };
+        self.overtakers.remove(&id);
         usage.bytes += bytes;
         self.reserved += bytes;
         let reservation = Reservation { tenant, bytes, ends: now + lasts, has_overtaken };
@@ -219,15 +233,21 @@ impl Ledger {
         let is_overdue = first_waiters.any(|it| now - it.since >= STALL);
         let stall = if is_overdue { URGENT_STALL } else { STALL };
         let (equal_part, mut held) = (self.equal_part(share), self.held);
+        // An overdue queue gets all the room that it can use.
+        let waiters = self.tenants.values().flat_map(|it| it.waiters.values());
+        let wanted = if is_overdue { waiters.map(|it| it.bytes).sum() } else { 0 };
+        let kept = share.saturating_sub(wanted).min(share / 2);
+        let over_share = self.tenants.iter().filter(|(_, usage)| usage.bytes > equal_part);
         let mut by_tenant: BTreeMap<_, _> =
-            self.tenants.iter().map(|(tenant, usage)| (tenant, usage.bytes)).collect();
+            over_share.map(|(tenant, usage)| (tenant, usage.bytes)).collect();
         let mut holders: Vec<_> = self.holders.values_mut().collect();
         holders.sort_by_key(|(holder, eviction)| (eviction.is_none(), holder.progressed_at));
         for (holder, eviction) in holders {
-            let Some(tenant_bytes) = by_tenant.get_mut(&holder.tenant) else { continue };
-            if eviction.is_none() && *tenant_bytes > equal_part {
+            let tenant_bytes = by_tenant.get_mut(&holder.tenant);
+            let is_liable = tenant_bytes.as_ref().is_some_and(|it| **it > equal_part.min(kept));
+            if eviction.is_none() && is_liable {
                 let stall = if holder.is_slow_reader { READER_STALL } else { stall };
-                if held > share / 2 && now - holder.progressed_at >= stall {
+                if held > kept && now - holder.progressed_at >= stall {
                     *eviction = Some(Eviction::Stalled);
                 } else if held >= share && is_overdue && now - holder.blocked_at >= BACKLOG_MAX {
                     *eviction = Some(Eviction::Slow);
@@ -235,7 +255,9 @@ impl Ledger {
             }
             if eviction.is_some() {
                 held -= holder.bytes;
-                *tenant_bytes -= holder.bytes;
+                if let Some(bytes) = tenant_bytes {
+                    *bytes -= holder.bytes;
+                }
                 holder.waker.wake_by_ref();
             }
         }

@@ -206,10 +206,10 @@ impl PoolEntry {
             let waiter = |waker: &Waker| Waiter { bytes, lasts, since, waker: waker.clone() };
             // A turn that starts at once needs no wake-up.
             ledger.wait(self.id, &self.tenant, waiter(Waker::noop()));
-            ledger.grant(share, since);
             if may_overtake && bytes == least {
-                ledger.overtake(self.id, &self.tenant, share, since);
+                ledger.let_overtake(self.id, &self.tenant);
             }
+            ledger.grant(share, since);
             ledger.wait(self.id, &self.tenant, waiter(cx.waker()))
         });
         if is_granted { Poll::Ready(()) } else { Poll::Pending }

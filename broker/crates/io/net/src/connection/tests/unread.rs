@@ -219,6 +219,18 @@ async fn client_overtakes_stalled_ones_until_a_response_blocks() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn client_that_finds_no_room_to_overtake_gets_the_next_turn() {
+    let node = node();
+    let mut tool = Client::send(&node, CLIENT, QUERY, 1).await;
+    tool.read(1).await;
+    let _stalled = Client::many(&node, CLIENT, QUERY, 200).await;
+    wait(1).await;
+    tool.stream.write_all(&frame(QUERY, 1)).await.unwrap();
+    assert!(!tool.read(1).await.is_zero());
+    assert!(node.response_memory.waiting() > 150);
+}
+
+#[tokio::test(start_paused = true)]
 async fn clients_that_stall_after_overtaking_leave_room_for_other_tenants() {
     let node = node();
     let mut clients = Vec::new();
