@@ -122,12 +122,14 @@ const FAILOVER: [Entry; 4] = [
     SILENT.entry("wait of a librdkafka producer", "Wait of a librdkafka producer"),
 ];
 
-const SIZING: [Entry; 5] = [
+const SIZING: [Entry; 7] = [
     memory_of("topics with a partition", "Topic with one partition"),
     memory_of("idle connections", "Idle connection"),
     memory_of("members of a group, joining", "Group member with its connection"),
     memory_of("groups with an offset", "Group with one offset"),
     memory_of("transactional ids", "Transactional id"),
+    memory_of("ACLs", "ACL"),
+    memory_of("users with a quota", "User with a password and a quota"),
 ];
 
 /// The tables of the performance page, by the names of their blocks. The comparison includes every
