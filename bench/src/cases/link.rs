@@ -84,7 +84,7 @@ fn start(source: &Deployment, target: &mut Deployment) -> Result<bool> {
     } else {
         admin::create(target, &admin::definition(source, topic))?;
     }
-    target.supervise(|| flow(source, target).verify(0))?;
+    target.supervise(|| flow(source, target).verify())?;
     Ok(true)
 }
 

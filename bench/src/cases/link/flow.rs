@@ -42,7 +42,7 @@ impl Flow<'_> {
             let (cpu_before, started_at) = (self.target.cpu_seconds()?, Instant::now());
             let (sent, jit_percent) =
                 jit::observe(&self.target.pids(), || traffic.produce(producers))?;
-            self.await_copy(0)?;
+            self.await_copy()?;
             let bytes = traffic.shape.bytes(sent.batches);
             Ok(Cost {
                 cpu_seconds_per_gb: (self.target.cpu_seconds()? - cpu_before) / (bytes / GB),
@@ -55,7 +55,7 @@ impl Flow<'_> {
     /// The time from when each batch was due at the source until a consumer of the target has it.
     pub(super) fn lags(self, traffic: Traffic) -> Result<Latencies> {
         self.window(traffic, |producers| {
-            let starts = self.await_copy(0)?;
+            let starts = self.await_copy()?;
             let at =
                 |(partition, &offset): (i32, &i64)| Position { partition, offset, end: i64::MAX };
             let mut positions: Vec<_> = (0..).zip(&starts).map(at).collect();
@@ -82,15 +82,13 @@ impl Flow<'_> {
     }
 
     /// Waits until every partition is copied, and compares its last records.
-    pub(super) fn verify(self, control_records: i64) -> Result<()> {
-        let ends = self.await_copy(control_records)?;
+    pub(super) fn verify(self) -> Result<()> {
+        let ends = self.await_copy()?;
         let (mut source, mut target) = self.connect()?;
         for (partition, end) in (0..).zip(ends) {
             let start = (end - COMPARED_RECORDS).max(0);
             let original = kafka::read_values(&mut source, self.topic, partition, start, end)?;
-            let mut copy = kafka::read_values(&mut target, self.topic, partition, start, end)?;
-            // The last fetch can include the control records.
-            copy.truncate(original.len());
+            let copy = kafka::read_values(&mut target, self.topic, partition, start, end)?;
             ensure!(copy == original, "{}-{partition} differs before offset {end}", self.topic);
         }
         Ok(())
@@ -104,21 +102,21 @@ impl Flow<'_> {
         let routes = load::plaintext_routes(&self.source.address()?);
         self.target.supervise(|| {
             let outcome = measure(traffic.connect(&routes, self.topic)?)?;
-            self.verify(0)?;
+            self.verify()?;
             self.source.volume.flush()?;
             self.target.volume.flush()?;
             Ok(outcome)
         })
     }
 
-    /// Returns the source's end offsets, once the target's exceed them by its `control_records`.
-    fn await_copy(self, control_records: i64) -> Result<Vec<i64>> {
+    /// Returns the source's end offsets, once the target has reached them.
+    fn await_copy(self) -> Result<Vec<i64>> {
         let (mut source, mut target) = self.connect()?;
         let mut ends = Vec::new();
         for partition in 0..self.partitions {
             let end = source.end_offset(self.topic, partition)?;
             until(&format!("{}-{partition} is copied", self.topic), COPY_TIMEOUT, || {
-                let copied = target.end_offset(self.topic, partition)? - control_records;
+                let copied = target.end_offset(self.topic, partition)?;
                 Ok((copied != end).then(|| format!("it ends at {copied} instead of {end}")))
             })?;
             ends.push(end);

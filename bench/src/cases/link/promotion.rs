@@ -66,10 +66,9 @@ fn fill(source: &Deployment) -> Result<()> {
 }
 
 fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<Samples> {
-    let verify = |control_records| {
+    let verify = || {
         topics().try_for_each(|topic| {
-            Flow { source, target, topic: &topic, partitions: PARTITIONS_EACH }
-                .verify(control_records)
+            Flow { source, target, topic: &topic, partitions: PARTITIONS_EACH }.verify()
         })
     };
     let mut definition = admin::definition(source, "many-*");
@@ -77,7 +76,7 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
     let before_mib = target.cluster.resident_mib()?;
     let peak = PeakRss::watch(target.cluster.node(0)?.pid().context("the broker has exited")?);
     admin::create(target, &definition)?;
-    verify(0)?;
+    verify()?;
 
     append(source)?;
     let written_at = Instant::now();
@@ -85,8 +84,7 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
     let promotion = written_at.elapsed().saturating_sub(quiet);
     let extra_mib = peak.mib() - before_mib;
 
-    // At level 1 of the extensions, the cut-over appends a producer reset.
-    verify(1)?;
+    verify()?;
     append(target)?;
     let mut connection = Connection::open(&target.address()?)?;
     for topic in topics() {
