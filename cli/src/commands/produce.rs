@@ -123,13 +123,15 @@ struct InputProgress {
     records: u64,
     /// The line of the last record.
     last_line: u64,
+    /// The input is one record from `--file`, which has no `--skip-lines`.
+    is_file: bool,
 }
 
 impl InputProgress {
     /// Appends the number of records sent and how to resume without duplicates to an error.
     /// `in_flight` is the last line that may be stored beyond this position.
     fn explain(self, error: &Error, in_flight: Option<u64>) -> Error {
-        let Self { records: count, last_line } = self;
+        let Self { records: count, last_line, .. } = self;
         let mut text = format!("{error}\nSent {} before the error.", records(count));
         if count > 0 {
             text.push_str(&format!(
@@ -155,9 +157,9 @@ impl InputProgress {
             let Some((seen, stored, failure)) = partitions.get_mut(partition) else { continue };
             *seen += 1;
             let failure = failure.filter(|_| *seen > *stored);
-            error = error.or_else(|| failure.map(|it| locate(it, *number)));
+            error = error.or_else(|| failure.map(|it| self.locate(it, *number)));
             if error.is_none() {
-                *self = Self { records: self.records + 1, last_line: *number };
+                *self = Self { records: self.records + 1, last_line: *number, ..*self };
             } else if failure
                 .is_none_or(|it| it.error.may_be_appended() && *seen <= *stored + it.records)
             {
@@ -166,21 +168,20 @@ impl InputProgress {
         }
         error.map_or(Ok(()), |error| Err(self.explain(&error, in_flight)))
     }
-}
 
-/// The error of a batch that starts at `line`. Resuming at a record that is too large would fail
-/// again, and store the lines after it once more.
-fn locate(failure: &Failure, line: u64) -> Error {
-    let error = Error::from(failure.error.clone());
-    let is_too_large = failure.error.code() == Some(ErrorCode::MESSAGE_TOO_LARGE);
-    // `--file` has a single line, and no `--skip-lines`.
-    if !is_too_large || failure.records > 1 || line == 1 {
-        return error;
+    /// The error of a batch that starts at `line`. Resuming at a record that is too large would
+    /// fail again, and store the lines after it once more.
+    fn locate(self, failure: &Failure, line: u64) -> Error {
+        let error = Error::from(failure.error.clone());
+        let is_too_large = failure.error.code() == Some(ErrorCode::MESSAGE_TOO_LARGE);
+        if !is_too_large || failure.records > 1 || self.is_file {
+            return error;
+        }
+        Error::Failed(format!(
+            "{error}\nLine {line} is too large. Shorten it first, or leave it out with \
+             --skip-lines {line}."
+        ))
     }
-    Error::Failed(format!(
-        "{error}\nLine {line} is too large. Shorten it first, or leave it out with --skip-lines \
-         {line}."
-    ))
 }
 
 /// `registry` is set if records are encoded.
@@ -205,14 +206,14 @@ pub(crate) async fn run(
         Some(path) => lines::from_file(path, &input_options)?,
         None => lines::from_stdin(input_options, !produce.dry_run),
     };
-    let mut sent = InputProgress::default();
+    let mut sent = InputProgress { is_file: produce.file.is_some(), ..InputProgress::default() };
     if produce.dry_run {
         while let Some(chunk) = input.chunks.recv().await {
             sent.records += chunk?.len() as u64;
         }
     } else {
         let rounds = Rounds::new(input, produce.compression, produce.partition, partitioner);
-        sent = send(&cluster.producer(topic, Delivery::All), rounds).await?;
+        send(&cluster.producer(topic, Delivery::All), rounds, &mut sent).await?;
     }
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(topic), json!(sent.records)]);
@@ -222,8 +223,7 @@ pub(crate) async fn run(
 }
 
 /// Sends one round at a time, which keeps the order, and fills the next one meanwhile.
-async fn send(producer: &Producer<'_>, mut rounds: Rounds) -> Result<InputProgress> {
-    let mut sent = InputProgress::default();
+async fn send(producer: &Producer<'_>, mut rounds: Rounds, sent: &mut InputProgress) -> Result<()> {
     let mut next = rounds.next(async {}).await;
     while let Some(Round { batches, lines }) = next.map_err(|error| sent.explain(&error, None))? {
         let (in_flight, acknowledged) = oneshot::channel::<()>();
@@ -235,7 +235,7 @@ async fn send(producer: &Producer<'_>, mut rounds: Rounds) -> Result<InputProgre
         // A failure must not wait for more input.
         ((), next) = try_join(sending, rounds.next(acknowledged.map(drop)).map(Ok)).await?;
     }
-    Ok(sent)
+    Ok(())
 }
 
 #[cfg(test)]
@@ -265,7 +265,7 @@ mod tests {
         let error = Error::Failed("line 9: bad".to_owned());
         let text = InputProgress::default().explain(&error, None).to_string();
         assert_eq!(text, "line 9: bad\nSent 0 records before the error.");
-        let sent = InputProgress { records: 5, last_line: 7 };
+        let sent = InputProgress { records: 5, last_line: 7, is_file: false };
         assert!(sent.explain(&error, None).to_string().ends_with("--skip-lines 7."));
         assert!(sent.explain(&error, Some(12)).to_string().contains("up to line 12 may"));
     }
@@ -280,6 +280,17 @@ mod tests {
         let text = error.to_string();
         let advice = "Line 3 is too large. Shorten it first, or leave it out with --skip-lines 3.";
         assert!(text.contains(advice) && text.ends_with("--skip-lines 1."), "{text}");
+    }
+
+    #[test]
+    fn names_a_first_line_that_is_too_large_unless_it_is_a_file() {
+        let error = Rejection::check("t", ErrorCode::MESSAGE_TOO_LARGE, None).unwrap_err().into();
+        let failure = Failure { records: 1, error };
+        for is_file in [false, true] {
+            let sent = InputProgress { is_file, ..InputProgress::default() };
+            let text = sent.locate(&failure, 1).to_string();
+            assert_eq!(text.contains("--skip-lines 1"), !is_file, "{text}");
+        }
     }
 
     #[test]
@@ -301,7 +312,7 @@ mod tests {
             (outcome(4, None), outcome(1, Some((1, rejected))), (13, 14, Some(17))),
             (outcome(1, Some((3, rejected))), outcome(0, Some((2, rejected))), (11, 11, None)),
         ] {
-            let mut sent = InputProgress { records: 10, last_line: 10 };
+            let mut sent = InputProgress { records: 10, last_line: 10, is_file: false };
             let error = sent.advance(&lines, &BTreeMap::from([(0, first), (1, second)])).err();
             assert_eq!(error.is_some(), sent.records < 16);
             let text = error.map_or_default(|it| it.to_string());
