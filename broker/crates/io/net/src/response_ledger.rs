@@ -171,7 +171,8 @@ impl Ledger {
     /// Starts turns while there is room, first for the tenant that holds the least. The size of a
     /// response is not known in advance, so the last one can exceed the share.
     pub(super) fn grant(&mut self, share: usize, now: Instant) {
-        while self.has_room_to_overtake(share)
+        while !self.overtakers.is_empty()
+            && self.has_room_to_overtake(share)
             && let Some((id, tenant)) = self.overtakers.pop_first()
         {
             self.start_turn(id, tenant, now, true);
