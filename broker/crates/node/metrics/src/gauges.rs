@@ -21,6 +21,12 @@ const REPLICA_COUNTS: [(&str, &str); 3] = [
     ("reassigningpartitions", "Partitions led that are being reassigned."),
 ];
 
+/// Names and help texts, in the order of [`Gauges::set_volume`].
+const VOLUME_BYTES: [(&str, &str); 2] = [
+    ("barnabas_log_dir_free_bytes", "Bytes that records may take before writes are rejected."),
+    ("barnabas_log_dir_capacity_bytes", "Size of the volume of the log directory."),
+];
+
 /// Gauges of the node.
 #[derive(Debug)]
 pub struct Gauges {
@@ -43,6 +49,8 @@ pub struct Gauges {
     /// Responses that wait until clients have read others.
     pub waiting_responses: IntGauge,
     connections: IntGaugeVec,
+    /// The free and the total bytes by log directory.
+    volumes: [IntGaugeVec; 2],
     partitions: IntGauge,
     leaders: IntGauge,
     under_replicated: IntGauge,
@@ -92,6 +100,7 @@ impl Gauges {
                 "Memory of unfinished requests, bytes.",
             ),
             connections: register(registry, IntGaugeVec::new(connections, &["listener"])),
+            volumes: VOLUME_BYTES.map(|it| by_log_dir(registry, it)),
             partitions: gauge("server_replicamanager_partitioncount", "Partitions on this broker."),
             leaders: gauge("server_replicamanager_leadercount", "Partitions led."),
             under_replicated: gauge(
@@ -131,6 +140,13 @@ impl Gauges {
         for (listener, count) in listeners {
             let gauge = self.connections.with_label_values(&[&**listener]);
             gauge.set(i64::try_from(*count).unwrap_or(i64::MAX));
+        }
+    }
+
+    /// Sets the room for records and the size of a log directory's volume.
+    pub fn set_volume(&self, log_dir: &str, free_bytes: u64, total_bytes: u64) {
+        for (gauge, bytes) in self.volumes.iter().zip([free_bytes, total_bytes]) {
+            gauge.with_label_values(&[log_dir]).set(i64::try_from(bytes).unwrap_or(i64::MAX));
         }
     }
 
@@ -180,6 +196,10 @@ impl Gauges {
         }
         self.metadata_offset.set(image.provenance.offset);
     }
+}
+
+fn by_log_dir(registry: &Registry, (name, help): (&str, &str)) -> IntGaugeVec {
+    register(registry, IntGaugeVec::new(Opts::new(name, help), &["log_dir"]))
 }
 
 #[derive(Default)]

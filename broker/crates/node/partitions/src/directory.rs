@@ -327,6 +327,13 @@ impl LogDir {
         self.space.is_full()
     }
 
+    /// The bytes that records may still take and the size of the volume, as of the last heartbeat
+    /// or later. `None` before the first.
+    #[must_use]
+    pub fn free_and_total_bytes(&self) -> Option<(u64, u64)> {
+        self.space.measured()
+    }
+
     /// Waits until the directory fails.
     pub async fn offline(&self) {
         // `self` owns the sender, so this cannot fail.

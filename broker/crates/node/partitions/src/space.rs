@@ -1,18 +1,13 @@
 //! Space on the volume of a log directory. A reserve is left to metadata, checkpoints, committed
 //! offsets and transaction markers, so that a full volume rejects produced records only.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::usage::{volume_hysteresis, volume_reserve};
 use barnabas_records::BatchHeader;
 use barnabas_storage::disk::Capacity;
 
-/// Share of the volume that is kept free of produced records.
-const RESERVE_SHARE: u64 = 100;
-/// Bounds of the reserve, bytes.
-const RESERVE_BYTES: std::ops::RangeInclusive<u64> = (16 << 20)..=(256 << 20);
-/// No more than this share of a small volume is kept free.
-const SMALL_SHARE: u64 = 8;
 /// A volume with less than this share free is nearly full.
 const LOW_SHARE: u64 = 5;
 /// Maximum bytes appended between free space checks.
@@ -92,7 +87,7 @@ pub(super) struct FreeSpace {
 
 impl FreeSpace {
     pub(super) fn of(volume: Capacity) -> Self {
-        let bytes = volume.usable.saturating_sub(reserve(volume.total));
+        let bytes = volume.usable.saturating_sub(volume_reserve(volume.total));
         Self { bytes, is_low: bytes < volume.total / LOW_SHARE }
     }
 }
@@ -103,6 +98,9 @@ pub(super) struct Space {
     /// Bytes that may be appended before the next check.
     allowed: AtomicI64,
     full: AtomicBool,
+    /// The room for records and the size of the volume at the last check, in bytes.
+    free: AtomicU64,
+    total: AtomicU64,
 }
 
 /// The state transition found by a free space check.
@@ -134,10 +132,12 @@ impl Space {
         bytes: u64,
         purpose: WritePurpose,
     ) -> (bool, SpaceChange) {
-        let (reserve, free) = (reserve(volume.total), FreeSpace::of(volume).bytes);
+        let free = FreeSpace::of(volume).bytes;
+        self.free.store(free, Ordering::Relaxed);
+        self.total.store(volume.total, Ordering::Release);
         let was_full = self.full.load(Ordering::Relaxed);
-        // Hysteresis, so that small deletions do not toggle the full state.
-        let needed = if was_full { bytes.saturating_add(reserve / 4) } else { bytes };
+        let margin = if was_full { volume_hysteresis(volume.total) } else { 0 };
+        let needed = bytes.saturating_add(margin);
         let fits = free >= needed;
         let allowed = if fits { (free / ALLOWANCE_SHARE).min(ALLOWANCE_MAX) } else { 0 };
         let allowed = i64::try_from(allowed.saturating_sub(bytes)).unwrap_or(0);
@@ -151,6 +151,12 @@ impl Space {
             fits || purpose != WritePurpose::Records && fits_in_reserve(volume, bytes, purpose),
             change,
         )
+    }
+
+    /// The room for records and the size of the volume, once they have been checked.
+    pub(super) fn measured(&self) -> Option<(u64, u64)> {
+        let total = self.total.load(Ordering::Acquire);
+        (total > 0).then(|| (self.free.load(Ordering::Relaxed), total))
     }
 
     /// Forces a free space check on the next append.
@@ -172,19 +178,14 @@ impl Space {
 
 /// Whether a write leaves the part of the reserve that its purpose must not use.
 pub(super) fn fits_in_reserve(volume: Capacity, bytes: u64, purpose: WritePurpose) -> bool {
-    volume.usable.saturating_sub(reserve(volume.total) * purpose.sixteenths_left() / 16) >= bytes
+    volume.usable.saturating_sub(volume_reserve(volume.total) * purpose.sixteenths_left() / 16)
+        >= bytes
 }
 
 /// Whether a volume has twice its reserve free and can take over from a full one. The margin
 /// prevents leadership flapping.
 pub(super) fn has_headroom(volume: Capacity) -> bool {
-    volume.usable / 2 >= reserve(volume.total)
-}
-
-/// Bytes that produced records leave free.
-fn reserve(total: u64) -> u64 {
-    let share = (total / RESERVE_SHARE).clamp(*RESERVE_BYTES.start(), *RESERVE_BYTES.end());
-    share.min(total / SMALL_SHARE)
+    volume.usable / 2 >= volume_reserve(volume.total)
 }
 
 #[cfg(test)]
@@ -199,11 +200,11 @@ mod tests {
     }
 
     #[test]
-    fn reserve_scales_with_volume() {
-        assert_eq!(reserve(80), 10);
-        assert_eq!(reserve(TOTAL), RESERVE);
-        assert_eq!(reserve(10 << 30), (10 << 30) / 100);
-        assert_eq!(reserve(u64::MAX), 256 << 20);
+    fn reports_last_measurement() {
+        let space = Space::default();
+        assert_eq!(space.measured(), None);
+        space.refresh(volume(RESERVE + 7), 1, WritePurpose::Records);
+        assert_eq!(space.measured(), Some((7, TOTAL)));
     }
 
     #[test]

@@ -36,6 +36,11 @@ impl HttpServer for Node {
         gauges.offline_log_dirs.set(count(self.replicas.partitions.offline_dir_count()));
         gauges.cold_reads.set(count(dirs.iter().map(|dir| dir.reads.pending()).sum()));
         gauges.full_log_dirs.set(count(dirs.iter().filter(|dir| dir.is_full()).count()));
+        for dir in dirs {
+            if let Some((free, total)) = dir.free_and_total_bytes() {
+                gauges.set_volume(&dir.path.to_string_lossy(), free, total);
+            }
+        }
         let (partitions, damage) = (&self.replicas.partitions, &self.monitoring.metrics.damage);
         let damaged = partitions.damaged();
         let ranges = damaged.iter().flat_map(|replica| partitions.damage.report(replica).offsets);
