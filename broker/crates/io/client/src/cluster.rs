@@ -22,6 +22,7 @@ mod metadata;
 mod moves;
 mod offsets;
 mod partitioner;
+pub mod problems;
 mod produce;
 mod recorder;
 mod retry;

@@ -17,20 +17,24 @@ pub fn is_lagging(broker: i32, isr: &[i32], adding: &[i32]) -> bool {
     !isr.contains(&broker) && !adding.contains(&broker)
 }
 
+/// The replicas that a reassignment is adding on live brokers, and the number on all brokers.
+type Adding = (Vec<i32>, usize);
+
 /// The replicas that reassignments are adding, by topic and partition.
 #[derive(Clone, Debug, Default)]
-pub struct Moves(BTreeMap<String, BTreeMap<i32, Vec<i32>>>);
+pub struct Moves(BTreeMap<String, BTreeMap<i32, Adding>>);
 
 impl Moves {
     /// Indexes a ListPartitionReassignments response. A replica on a broker that is down lags,
     /// because its move cannot finish.
     pub fn new(topics: Vec<OngoingTopicReassignment>, metadata: &Metadata) -> Self {
-        let adding = |mut topic: OngoingTopicReassignment| {
-            for partition in &mut topic.partitions {
-                partition.adding_replicas.retain(|id| metadata.brokers.contains_key(id));
-            }
-            let partitions = topic.partitions.into_iter();
-            (topic.name, partitions.map(|it| (it.partition_index, it.adding_replicas)).collect())
+        let adding = |topic: OngoingTopicReassignment| {
+            let partitions = topic.partitions.into_iter().map(|mut it| {
+                let count = it.adding_replicas.len();
+                it.adding_replicas.retain(|id| metadata.brokers.contains_key(id));
+                (it.partition_index, (it.adding_replicas, count))
+            });
+            (topic.name, partitions.collect())
         };
         Self(topics.into_iter().map(adding).collect())
     }
@@ -42,8 +46,15 @@ impl Moves {
 
     /// See [`is_lagging`].
     pub fn is_lagging(&self, topic: &str, partition: &MetadataResponsePartition, id: i32) -> bool {
-        let adding = self.0.get(topic).and_then(|it| it.get(&partition.partition_index));
-        is_lagging(id, &partition.isr_nodes, adding.map_or(&[], Vec::as_slice))
+        is_lagging(id, &partition.isr_nodes, self.adding(topic, partition.partition_index).0)
+    }
+
+    /// See [`Adding`].
+    pub(super) fn adding(&self, topic: &str, partition: i32) -> (&[i32], usize) {
+        match self.0.get(topic).and_then(|it| it.get(&partition)) {
+            Some((live, count)) => (live.as_slice(), *count),
+            None => (&[], 0),
+        }
     }
 
     /// Whether any replica of the partition lags.
