@@ -8,11 +8,12 @@ use std::iter::repeat;
 use std::time::Duration;
 
 use barnabas_client::cluster::Moves;
+use barnabas_client::cluster::problems::{Diagnosis, Kind, Severity};
 use barnabas_wire::api::DescribeLogDirsRequest;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::disks::{FreeSpace, add_damage, disks, unchecked};
+use self::disks::{FreeSpace, disks};
 use crate::admin::lag;
 use crate::cluster::health::cause;
 use crate::cluster::{Cluster, Metadata};
@@ -37,17 +38,12 @@ struct BrokerLoad {
 /// Builds the status from the Kafka protocol, waiting up to `wait` for a healthy cluster.
 pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Report> {
     let deadline = Instant::now() + wait;
-    let (metadata, moves, health, note) = loop {
+    let report = loop {
         match cluster.metadata(None).await {
             Ok(metadata) => {
-                let moves = cluster.moves(&metadata).await;
-                let mut health = cluster.health(&metadata, None, cause).await;
-                let note =
-                    Box::pin(cluster.recheck_sole_broker(&metadata, &mut health, cause)).await;
-                let is_healthy = health.problems().is_empty()
-                    && report(&metadata, &moves, &[]).failures.is_empty();
-                if is_healthy || Instant::now() >= deadline {
-                    break (metadata, moves, health, note);
+                let report = Box::pin(check(cluster, &metadata)).await;
+                if report.failures.is_empty() || Instant::now() >= deadline {
+                    break report;
                 }
             }
             Err(error) if Instant::now() >= deadline => return Err(error.into()),
@@ -56,24 +52,22 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
         sleep(POLL_INTERVAL).await;
     };
     let behind = Box::pin(lag::most_lagging_groups(cluster, GROUPS_MAX));
-    let request = DescribeLogDirsRequest { topics: None };
-    let log_dirs = cluster.describe_log_dirs(&metadata, &request);
-    let (log_dirs, groups) = tokio::join!(log_dirs, query_or_warn("consumer lag", behind));
-    let mut report = report(&metadata, &moves, &disks(&log_dirs));
-    add_damage(&mut report, &log_dirs);
-    let unchecked = unchecked(metadata.brokers.keys().copied(), &log_dirs);
-    if !unchecked.is_empty() && may_report_damage(cluster).await {
-        report.warnings.extend(unchecked);
-    }
-    report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
-    report.warnings.extend(note);
-    let report = quorum::add_to(report, health.quorum);
+    let groups = query_or_warn("consumer lag", behind).await;
     Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])))
 }
 
-/// False if the cluster is known to run Apache Kafka, which lacks the extensions feature.
-async fn may_report_damage(cluster: &Cluster) -> bool {
-    !matches!(timeout(DETAILS_TIMEOUT, Box::pin(cluster.extensions_level())).await, Ok(Ok(None)))
+/// Probes the brokers and the quorum, and finds the cluster's problems.
+async fn check(cluster: &Cluster, metadata: &Metadata) -> Report {
+    let moves = cluster.moves(metadata).await;
+    let mut health = cluster.health(metadata, None, cause).await;
+    let note = Box::pin(cluster.recheck_sole_broker(metadata, &mut health, cause)).await;
+    let request = DescribeLogDirsRequest { topics: None };
+    let log_dirs = cluster.describe_log_dirs(metadata, &request).await;
+    let diagnosis = Box::pin(cluster.diagnose(metadata, &moves, &log_dirs)).await;
+    let mut report = report(metadata, &moves, &disks(&log_dirs), &diagnosis);
+    report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
+    report.warnings.extend(note);
+    quorum::add_to(report, health.quorum)
 }
 
 /// Runs an optional query with a timeout, and converts a failure to a warning.
@@ -88,15 +82,18 @@ pub(crate) async fn query_or_warn<T>(
 }
 
 /// Builds the health report. A broker that appears only in replica lists is down.
-fn report(metadata: &Metadata, moves: &Moves, disks: &[(i32, FreeSpace)]) -> Report {
+fn report(
+    metadata: &Metadata,
+    moves: &Moves,
+    disks: &[(i32, FreeSpace)],
+    diagnosis: &Diagnosis,
+) -> Report {
     let mut loads: BTreeMap<i32, BrokerLoad> =
         metadata.brokers.keys().map(|id| (*id, BrokerLoad::default())).collect();
-    let (mut partitions, mut behind, mut offline) = (0_usize, 0_usize, 0_usize);
+    let mut partitions = 0_usize;
     let topics = metadata.topics.iter();
     for (topic, partition) in topics.flat_map(|(name, it)| repeat(name).zip(&it.partitions)) {
         partitions += 1;
-        behind += usize::from(moves.is_under_replicated(topic, partition));
-        offline += usize::from(!metadata.brokers.contains_key(&partition.leader_id));
         for id in &partition.replica_nodes {
             let load = loads.entry(*id).or_default();
             load.replicas += 1;
@@ -122,6 +119,10 @@ fn report(metadata: &Metadata, moves: &Moves, disks: &[(i32, FreeSpace)]) -> Rep
     }
     let mut all = Table::new(&["topics", "partitions", "underReplicated", "withoutLeader"]);
     let topics = metadata.topics.len();
+    let [behind, offline] =
+        [Kind::PartitionsUnderReplicated, Kind::PartitionsOffline].map(|kind| {
+            diagnosis.problems.iter().find(|it| it.kind == kind).map_or(0, |it| it.partitions)
+        });
     all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
     let mut report = Report::from_table("brokers", brokers).with_table("partitions", all);
     if moves.count() > 0 {
@@ -130,19 +131,42 @@ fn report(metadata: &Metadata, moves: &Moves, disks: &[(i32, FreeSpace)]) -> Rep
             .warnings
             .push(format!("partitions being moved: {count}: see `barnabas partition moves`"));
     }
-    let problems = [
-        ("partitions without a leader", offline, "unavailable until their brokers recover"),
-        ("under-replicated partitions", behind, "brokers are down or catching up"),
-    ];
-    for (what, count, text) in problems.into_iter().filter(|(_, count, _)| *count > 0) {
-        report.failures.push(Error::Unhealthy(format!("{what}: {count}: {text}")));
+    add_problems(report, diagnosis)
+}
+
+/// Lists the problems, and describes each as a failure or a note. Under-replication is a failure,
+/// because scripts wait for `status` before they restart the next broker.
+fn add_problems(mut report: Report, diagnosis: &Diagnosis) -> Report {
+    let mut problems = Table::new(&["problem", "severity", "brokers", "topics", "tenants"]);
+    for it in &diagnosis.problems {
+        problems.push([
+            json!(it.kind),
+            json!(it.severity),
+            json!(it.brokers),
+            json!(it.topics),
+            json!(it.tenants),
+        ]);
+        match it.severity {
+            Severity::Outage | Severity::Degraded => {
+                report.failures.push(Error::Unhealthy(it.to_string()));
+            }
+            Severity::Warning => report.warnings.push(it.to_string()),
+        }
     }
-    report
+    let mut unchecked = Table::new(&["unchecked"]);
+    for it in &diagnosis.unchecked {
+        unchecked.push([json!(it.subject)]);
+        report.warnings.push(it.to_string());
+    }
+    report.with_table("problems", problems).with_table("unchecked", unchecked)
 }
 
 #[cfg(test)]
 mod tests {
     use barnabas_client::PeerAddress;
+    use barnabas_client::cluster::problems::{
+        Facts, PartitionFacts, Subject, Unchecked, Volume, find,
+    };
     use barnabas_wire::api::list_partition_reassignments::{
         OngoingPartitionReassignment, OngoingTopicReassignment,
     };
@@ -170,7 +194,9 @@ mod tests {
         let topic = MetadataResponseTopic { partitions, ..MetadataResponseTopic::default() };
         let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
         let (brokers, topics) = ([(1, broker)].into(), [("t".to_owned(), topic)].into());
-        report(&Metadata { brokers, topics, ..Metadata::default() }, moves, &[])
+        let metadata = Metadata { brokers, topics, ..Metadata::default() };
+        let problems = find(PartitionFacts::all(&metadata, moves), &Facts::default());
+        report(&metadata, moves, &[], &Diagnosis { problems, unchecked: Vec::new() })
     }
 
     #[test]
@@ -201,6 +227,28 @@ mod tests {
         let report = reported_during(&moves, vec![partition(1, &[1])]);
         assert!(report.failures.is_empty() && report.warnings[0].contains("being moved: 1"));
         assert_eq!(reported_during(&moves, vec![partition(1, &[2])]).failures.len(), 1);
+    }
+
+    #[test]
+    fn fails_for_full_volume_but_not_for_warning_or_partial_view() {
+        let reported = |usable: u64| {
+            let (total, log_bytes) = (1 << 30, 1 << 30);
+            let volume = Volume { broker: 1, total, usable, log_bytes, largest: Vec::new() };
+            let facts = Facts { volumes: vec![volume], ..Facts::default() };
+            let unchecked = vec![Unchecked { subject: Subject::Backups, cause: "no".to_owned() }];
+            add_problems(Report::default(), &Diagnosis { problems: find(None, &facts), unchecked })
+        };
+        let full = reported(0);
+        assert_eq!(full.failures.iter().map(Error::exit_code).collect::<Vec<u8>>(), [3]);
+        let problem = json!({
+            "problem": "VolumeFull", "severity": "outage", "brokers": [1], "topics": [],
+            "tenants": [],
+        });
+        let expected = json!({"problems": [problem], "unchecked": [{"unchecked": "backups"}]});
+        assert_eq!(full.value(), expected);
+        let low = reported(100 << 20);
+        assert!(low.failures.is_empty() && low.warnings[0].contains("nearly full on broker 1"));
+        assert_eq!(low.warnings[1], "backups were not checked: no");
     }
 
     #[test]

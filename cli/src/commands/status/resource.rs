@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::admin::health::query_or_warn;
 use crate::error::{Error, Result};
 use crate::kubernetes::status::{days_left, recent_events};
-use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, connectors, items};
+use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, condition, connectors, items};
 use crate::output::{Report, Table};
 
 /// Maximum number of Warning Events shown.
@@ -19,6 +19,7 @@ pub(super) async fn add_to(mut report: Report, kubernetes: &KubernetesArguments)
     let found = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes))).await;
     let tables = found.map(|(cluster, events)| {
         report.failures.extend(failure(&cluster));
+        report.warnings.extend(warning(&cluster));
         let status = &cluster.data["status"];
         let certificates = certificates(status, Timestamp::now());
         [readiness(&cluster), backups(status), certificates, warnings(events)]
@@ -36,6 +37,12 @@ async fn collect(kubernetes: &KubernetesArguments) -> Result<(DynamicObject, Vec
 fn failure(cluster: &DynamicObject) -> Option<Error> {
     let text = format!("KafkaCluster {} is not ready: see `barnabas why`", cluster.name_any());
     (connectors::readiness(cluster)[0] != "True").then_some(Error::Unhealthy(text))
+}
+
+/// The operator also sees what the user may not, and checks the bucket and the layout.
+fn warning(cluster: &DynamicObject) -> Option<String> {
+    let reason = condition(&cluster.data, "Warning")?["reason"].as_str()?;
+    Some(format!("KafkaCluster {} warns of {reason}: see `barnabas why`", cluster.name_any()))
 }
 
 /// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
@@ -155,6 +162,17 @@ mod tests {
         assert_eq!(report.render(Format::Name), "complete\npartial\n");
         assert!(report.render(Format::Table).contains("orders-2"));
         assert!(backups(&json!({})).is_empty());
+    }
+
+    #[test]
+    fn points_to_warning_condition() {
+        let noted = |kind: &str| {
+            let conditions = json!([{"type": kind, "status": "True", "reason": "VolumeFull"}]);
+            let cluster = json!({"metadata": {"name": "a"}, "status": {"conditions": conditions}});
+            warning(&serde_json::from_value(cluster).unwrap())
+        };
+        let expected = "KafkaCluster a warns of VolumeFull: see `barnabas why`";
+        assert_eq!((noted("Warning").as_deref(), noted("Ready")), (Some(expected), None));
     }
 
     #[test]
