@@ -32,6 +32,7 @@ mod disruption_budget;
 pub(crate) mod fixtures;
 mod history;
 mod io;
+mod last_known;
 #[cfg(test)]
 mod model;
 mod move_store;
@@ -39,6 +40,7 @@ mod observe;
 mod ownership;
 mod plan;
 mod preflight;
+mod problems;
 mod reconcile;
 mod remembered;
 pub(crate) mod resources;
@@ -62,9 +64,7 @@ pub(crate) use retry::Failures;
 pub(crate) use spec::Defaults;
 pub(crate) use spec::image::ARCHITECTURE;
 
-/// Resync interval, in case a watch event was lost.
-const RESYNC_INTERVAL: Duration = Duration::from_secs(300);
-/// Requeue interval of a healthy multi-node cluster, whose ISRs can change at any time.
+/// Requeue interval of a healthy cluster, whose ISRs and free space can change at any time.
 const REQUEUE_IDLE: Duration = Duration::from_secs(10);
 /// Requeue interval while user action is required.
 const REQUEUE_STALLED: Duration = Duration::from_secs(30);

@@ -1,5 +1,5 @@
-//! Per-cluster state kept between reconciliations: the admin client, the time of the last change
-//! and the repairs that were reported.
+//! Per-cluster state kept between reconciliations: the admin client, the time of the last change,
+//! the repairs that were reported and the last known facts.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::cluster::io::Io;
+use crate::cluster::last_known::LastKnown;
 use crate::connections::Connections;
 use crate::fingerprint;
 use crate::kafka::Admin;
@@ -23,14 +24,15 @@ pub(crate) struct AdminClients {
     clients: Mutex<BTreeMap<ClusterKey, Arc<Admin>>>,
     last_changes: Mutex<BTreeMap<ClusterKey, (u64, Instant)>>,
     damage: Mutex<BTreeMap<ClusterKey, Damage>>,
+    last_known: Mutex<BTreeMap<ClusterKey, LastKnown>>,
 }
 
 impl AdminClients {
     /// Creates an empty cache whose clients use these connection settings.
     #[must_use]
     pub(crate) fn new(io: Arc<dyn Io>, connections: Arc<Connections>) -> Self {
-        let (clients, last_changes, damage) = Default::default();
-        Self { io, connections, clients, last_changes, damage }
+        let (clients, last_changes, damage, last_known) = Default::default();
+        Self { io, connections, clients, last_changes, damage, last_known }
     }
 
     /// Returns the broker connection settings.
@@ -69,8 +71,14 @@ impl AdminClients {
         self.damage.lock().unpoisoned().insert(key.clone(), now)
     }
 
+    /// Stores the last known facts, and returns the previous ones.
+    pub(crate) fn replace_last_known(&self, key: &ClusterKey, now: LastKnown) -> LastKnown {
+        self.last_known.lock().unpoisoned().insert(key.clone(), now).unwrap_or_default()
+    }
+
     /// Removes the state of a deleted cluster.
     pub(crate) fn remove(&self, key: &ClusterKey) {
+        self.last_known.lock().unpoisoned().remove(key);
         self.damage.lock().unpoisoned().remove(key);
         self.last_changes.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);

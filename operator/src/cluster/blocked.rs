@@ -18,7 +18,7 @@ use super::state::ClusterState;
 use super::state::holds::Held;
 use super::status::store::store_status;
 use super::status::{self, StatusInputs};
-use super::{Context, Error, REQUEUE_WAITING, key_of};
+use super::{Context, Error, REQUEUE_WAITING, key_of, observe, problems};
 use crate::condition::Health;
 
 /// Reports the holds and the `earlier` failures. Readiness and the disruption budget keep following
@@ -52,7 +52,9 @@ pub(super) async fn report(
     let budget = objects::budget_change(&target, &target.budget, &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
     execute(context, cluster, &steps, spec, &state.observed).await?;
-    let (status, mut health) = availability(cluster, spec, state);
+    state.usage = observe::usage::snapshot(context, cluster, spec, state);
+    let (mut status, mut health) = availability(cluster, spec, state);
+    Box::pin(problems::report(context, cluster, &target, state, &mut status, &health)).await;
     health.unobserved = health.unobserved.map(|_| admin.unresponsive_for());
     let problem = (!health.ready.0).then(|| format!("; {}", health.message));
     let mut health = health.with_failure(cause);

@@ -29,10 +29,9 @@ use super::state::observed::Observed;
 use super::status::report::report;
 use super::status::store::store_status;
 use super::status::{bucket, console, damage, moves};
-use super::target::Target;
 use super::{
-    Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
-    RESYNC_INTERVAL, adoption, blocked, evict, key_of, observe, retry, serving,
+    Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING, adoption,
+    blocked, evict, key_of, observe, problems, retry, serving,
 };
 use crate::condition::Health;
 use crate::k8s::apply::apply_object;
@@ -204,17 +203,17 @@ async fn plan_and_apply(
     state.bucket.nodes = observe::bucket::query(&*context.io, target, &state.observed).await;
     // A rejected step is not work in progress, which would hide `Stalled`.
     plan.steps.retain(|step| !failures.independent.contains(step));
-    let problems = failures.non_blocking.take().into_iter().chain(state.holds.problem());
-    failures.non_blocking = problems.reduce(Health::or_failure);
+    let causes = failures.non_blocking.take().into_iter().chain(state.holds.problem());
+    failures.non_blocking = causes.reduce(Health::or_failure);
     let (mut status, health) = report(desired, &state, &plan, failures.blocking.as_ref());
     moves::fill(&mut status, cluster.status.as_ref(), target, &state);
     let (status, health) = rollout.report(status, health, failures.non_blocking.is_some());
     let (mut status, health) = bucket::report(status, health, cluster, target, &state);
-    damage::report(&mut status, cluster, &state);
     publish_repairs(context, cluster, &state).await;
     console::report(&mut status, cluster, target, state.observed.at);
+    Box::pin(problems::report(context, cluster, target, &state, &mut status, &health)).await;
     let health = client_hold::explain(health, target, &state);
-    finish(context, cluster, target, status, health, failures).await
+    finish(context, cluster, status, health, failures).await
 }
 
 /// The first sample is only the baseline, so that a new operator does not repeat old Events.
@@ -259,7 +258,6 @@ fn is_outdated(context: &Context, cluster: &KafkaCluster, observed: &Observed) -
 async fn finish(
     context: &Context,
     cluster: &KafkaCluster,
-    target: &Target,
     mut status: KafkaClusterStatus,
     mut health: Health,
     failures: StepFailures,
@@ -284,7 +282,7 @@ async fn finish(
     health.unobserved = health.unobserved.map(|_| context.admins.get(&key).unresponsive_for());
     let description = format!("{status:?}{:?}", Health { unobserved: None, ..health.clone() });
     let unchanged = context.admins.unchanged_for(&key, &description, Instant::now());
-    let requeue_after = with_backoff(requeue_interval(target, &health), unchanged);
+    let requeue_after = with_backoff(requeue_interval(&health), unchanged);
     if health.stalled.is_some() {
         // The cause may be a foreign object, which is not watched.
         context.cache.invalidate(&key);
@@ -318,19 +316,8 @@ pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, er
 }
 
 /// Returns the polling interval. Kafka state changes trigger no watch events.
-fn requeue_interval(target: &Target, health: &Health) -> Duration {
-    let is_multi_node = target.nodes().count() > 1;
-    match (&health.reconciling, &health.stalled) {
-        (Some(_), _) => REQUEUE_WAITING,
-        _ if is_multi_node
-            || target.bucket.is_some()
-            || target.pools.iter().any(|it| it.auto_expand.is_some()) =>
-        {
-            REQUEUE_IDLE
-        }
-        (_, Some(_)) => REQUEUE_STALLED,
-        _ => RESYNC_INTERVAL,
-    }
+fn requeue_interval(health: &Health) -> Duration {
+    if health.reconciling.is_some() { REQUEUE_WAITING } else { REQUEUE_IDLE }
 }
 
 /// Returns the cluster ID from the status or from retained PVCs, or generates one. `spec.clusterId`

@@ -11,6 +11,7 @@ mod machines;
 pub(crate) mod moves;
 mod peers;
 mod plan;
+pub(crate) mod problems;
 mod racks;
 pub(crate) mod report;
 pub(crate) mod store;
@@ -249,7 +250,8 @@ fn blocking_problem(target: &Target, inputs: &StatusInputs<'_>) -> Option<String
     let awaited = unready(inputs).filter(|node| is_relied_on(node, inputs))?.id;
     let (id, pool) = target.nodes().find(|(id, _)| *id == awaited)?;
     let pod = inputs.observed.pods.get(&pool.pod(id))?;
-    silent_host_message(id, pod).or_else(|| Some(problem(id, pod, inputs.observed)?.1))
+    let node = node_name(id, pool.broker);
+    silent_host_message(&node, pod).or_else(|| Some(problem(&node, pod, inputs.observed)?.1))
 }
 
 /// Derives a multi-node cluster's health from its partitions. It is ready while each has a leader
@@ -316,7 +318,7 @@ fn not_serving(target: &Target, inputs: &StatusInputs<'_>) -> Option<Health> {
     let awaited = unready(inputs).map(|node| node.id);
     let first = nodes.iter().find(|(_, node, _)| Some(node.id) == awaited);
     let (pod, node, fenced) = first.or_else(|| nodes.iter().find(|(_, _, fenced)| *fenced))?;
-    Some(not_ready(node.id, pod, inputs.observed, *fenced))
+    Some(not_ready(&node_name(node.id, node.broker), pod, inputs.observed, *fenced))
 }
 
 /// Returns the first unready node, preferring one whose Kubernetes node is silent, and then one
@@ -326,7 +328,7 @@ fn unready<'a>(inputs: &StatusInputs<'a>) -> Option<&'a Node> {
         |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != PodState::Ready);
     let is_on_silent_host = |node: &Node| {
         let pod = node.pod.as_ref().and_then(|pod| inputs.observed.pods.get(&pod.name));
-        pod.is_some_and(|pod| silent_host_message(node.id, pod).is_some())
+        pod.is_some_and(|pod| silent_host_message(&node_name(node.id, node.broker), pod).is_some())
     };
     let unready = inputs.nodes.iter().filter(is_unready);
     unready.min_by_key(|node| (!is_on_silent_host(node), !is_relied_on(node, inputs)))
@@ -336,32 +338,32 @@ fn is_relied_on(node: &Node, inputs: &StatusInputs<'_>) -> bool {
     roll::is_relied_on(node, inputs.nodes, inputs.live)
 }
 
-/// Explains why a broker is not ready. `fenced` implies that it is running.
-fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Health {
+/// Names a node by its role. One with both roles is a broker.
+pub(super) fn node_name(id: i32, is_broker: bool) -> String {
+    format!("{} {id}", if is_broker { "broker" } else { "controller" })
+}
+
+/// Explains why a node is not ready. `fenced` implies that it is running.
+fn not_ready(node: &str, pod: &str, observed: &Observed, fenced: bool) -> Health {
     let Some(pod) = observed.pods.get(pod) else {
         return match observed.rejected_pods.get(pod) {
             Some(why) => {
-                let message = format!("Kubernetes rejected the pod of broker {node_id}: {why}");
+                let message = format!("Kubernetes rejected the pod of {node}: {why}");
                 Health::stalled(Reason::PodRefused, message)
             }
-            None => {
-                Health::reconciling(Reason::Starting, format!("broker {node_id} is being created"))
-            }
+            None => Health::reconciling(Reason::Starting, format!("{node} is being created")),
         };
     };
     if pods::is_lost(pod, observed.at) {
-        return Health::stalled(Reason::NodeLost, stuck_terminating_message(node_id, pod));
+        return Health::stalled(Reason::NodeLost, stuck_terminating_message(node, pod));
     }
-    if let Some(message) = silent_host_message(node_id, pod) {
+    if let Some(message) = silent_host_message(node, pod) {
         return Health::reconciling(Reason::NodeNotReady, message);
     }
     if pod.metadata.deletion_timestamp.is_some() {
-        return Health::reconciling(
-            Reason::Restarting,
-            format!("broker {node_id} is shutting down"),
-        );
+        return Health::reconciling(Reason::Restarting, format!("{node} is shutting down"));
     }
-    if let Some((reason, message)) = problem(node_id, pod, observed) {
+    if let Some((reason, message)) = problem(node, pod, observed) {
         if pods::is_transient_failure(pod, BROKER_CONTAINER, observed.at) {
             return Health::reconciling(Reason::Starting, message);
         }
@@ -369,49 +371,48 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
     }
     if fenced {
         let message = format!(
-            "broker {node_id} is fenced: it is still loading its logs, cannot reach the \
+            "{node} is fenced: it is still loading its logs, cannot reach the \
              controllers, or has not caught up with the metadata"
         );
         return Health::reconciling(Reason::BrokerFenced, message);
     }
     if pods::is_main_serving(pod, BROKER_CONTAINER) {
-        let message = format!("a sidecar of broker {node_id} is not ready");
+        let message = format!("a sidecar of {node} is not ready");
         return Health::reconciling(Reason::Starting, message);
     }
-    Health::reconciling(Reason::Starting, format!("broker {node_id} is starting"))
+    Health::reconciling(Reason::Starting, format!("{node} is starting"))
 }
 
 /// Names the Kubernetes node of a pod if that node has stopped reporting. Kubernetes then clears
 /// only the pod's `Ready` condition, whereas a kubelet would give a reason.
-fn silent_host_message(node_id: i32, pod: &Pod) -> Option<String> {
+fn silent_host_message(node: &str, pod: &Pod) -> Option<String> {
     let conditions = pod.status.as_ref()?.conditions.as_ref()?;
     let find = |type_: &str| conditions.iter().find(|it| it.type_ == type_);
     let (ready, host) = (find("Ready")?, pod.spec.as_ref()?.node_name.as_ref()?);
     let is_silent = ready.status != "True"
         && matches!(ready.reason.as_deref(), None | Some("" | "NodeNotReady"))
         && find("ContainersReady")?.status == "True";
-    is_silent.then(|| {
-        format!("Kubernetes node {host} is not ready, and runs broker {node_id}: check the machine")
-    })
+    is_silent
+        .then(|| format!("Kubernetes node {host} is not ready, and runs {node}: check the machine"))
 }
 
 /// Returns the condition reason and message for a pod that cannot start.
-pub(super) fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(Reason, String)> {
+pub(super) fn problem(node: &str, pod: &Pod, observed: &Observed) -> Option<(Reason, String)> {
     let claim = claim_of_pod(&pod.name_any(), pod);
     if let Some((reason, detail)) = pods::stuck(pod, BROKER_CONTAINER) {
         let detail = crash::describe(&detail, &claim);
-        let message = format!("broker {node_id} failed to start ({reason}): {detail}");
+        let message = format!("{node} failed to start ({reason}): {detail}");
         return Some((reason, message));
     }
     if let Some((reason, detail)) =
         pods::obstacle(pod, BROKER_CONTAINER, observed.at, observed.pod_errors.get(&pod.name_any()))
     {
-        let message = format!("broker {node_id} is not ready ({reason}): {detail}");
+        let message = format!("{node} is not ready ({reason}): {detail}");
         return Some((reason, message));
     }
     let why = pods::unschedulable(pod)?;
     let claim_hint = unbound_claim_hint(&claim, observed).unwrap_or_default();
-    Some((Reason::Unschedulable, format!("cannot schedule broker {node_id}: {why}{claim_hint}")))
+    Some((Reason::Unschedulable, format!("cannot schedule {node}: {why}{claim_hint}")))
 }
 
 /// Returns the cause and remedy if a PVC was never bound.
@@ -428,10 +429,10 @@ fn unbound_claim_hint(name: &str, observed: &Observed) -> Option<String> {
 }
 
 /// Returns the message for a pod stuck terminating on an unresponsive Kubernetes node.
-fn stuck_terminating_message(node_id: i32, pod: &Pod) -> String {
+fn stuck_terminating_message(node: &str, pod: &Pod) -> String {
     let name = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref()).unwrap_or("unknown");
     format!(
-        "Kubernetes node {name} has not confirmed that broker {node_id} shut down, so the pod \
+        "Kubernetes node {name} has not confirmed that {node} shut down, so the pod \
          cannot be replaced: if the node is permanently gone, delete it (kubectl delete node \
          {name}); if it is only powered off, taint it with \
          node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"

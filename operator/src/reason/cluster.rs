@@ -175,6 +175,15 @@ reasons! {
     "KafkaCluster: Warning",
     "If there are several causes, the most urgent one is the reason, and the message lists the \
      others." {
+        VolumeFull:
+            "The named brokers reject writes for lack of space. `Ready` stays true, so that a \
+             GitOps tool applies your fix.",
+            "Shorten the retention of the named topics, or [expand the \
+             volumes](../operations/storage.md#expand-volumes).";
+        [PartitionsOffline], [PartitionsUnderMinIsr]:
+            "The named partitions have no leader, or reject writes with `acks=all`. During a \
+             rollout or a restore, this is reported after five minutes.",
+            "Recover the named brokers.";
         [RecordsLost]:
             "No replica has an intact copy of some records of the named partitions, so consumers \
              cannot read past them.",
@@ -234,6 +243,18 @@ reasons! {
         UnknownTopics:
             "The bucket has objects of topics that the cluster does not know.",
             "[Restore or purge them](../data/backups.md).";
+        BackupFailing:
+            "A broker's attempts to back up have been failing for 20 seconds.",
+            "Fix the error in the message. No restart is needed.";
+        TenantAtLimit:
+            "The named tenants have reached `storedBytes`, so their producers are rejected.",
+            "[Free space or raise the \
+             limit](../security/teams.md#when-a-team-reaches-storedbytes).";
+        VolumeNearlyFull, StorageOvercommitted:
+            "The named brokers have used 80% of their room, or the tenants' limits allow more data \
+             than the volumes hold.",
+            "[Add capacity](../operations/scale.md#when-to-add-a-broker), or lower the retention \
+             or the limits.";
         RackLossNotTolerated:
             "Losing the named rack would stop the controller quorum or `acks=all` writes.",
             "[Spread the nodes or the \

@@ -15,6 +15,27 @@ pub(crate) struct Warning {
     pub message: String,
 }
 
+impl Warning {
+    /// Returns the causes that [`warn`] has merged into these conditions.
+    pub(crate) fn all_in(conditions: &[Condition]) -> Vec<Self> {
+        let Some(merged) = conditions.iter().find(|it| it.type_ == WARNING) else {
+            return Vec::new();
+        };
+        let mut all: Vec<Self> = Vec::new();
+        for part in format!("{}: {}", merged.reason, merged.message).split(". ") {
+            let start = part.split_once(": ").and_then(|(name, message)| {
+                Some(Self { reason: Reason::named(name)?, message: message.to_owned() })
+            });
+            if let Some(start) = start {
+                all.push(start);
+            } else if let Some(last) = all.last_mut() {
+                last.message = format!("{}. {part}", last.message);
+            }
+        }
+        all
+    }
+}
+
 /// Adds warnings to the conditions of a new status. A status has one condition of each type, so the
 /// first warning gives the reason and the others are appended to its message.
 pub(crate) fn warn(
@@ -45,6 +66,16 @@ pub(crate) fn warn(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn splits_merged_warnings() {
+        let warnings = [(Reason::NearLimit, "a: b. Other: c."), (Reason::AclsRemain, "d. e")]
+            .map(|(reason, message)| Warning { reason, message: message.to_owned() });
+        let mut conditions = Vec::new();
+        assert!(Warning::all_in(&conditions).is_empty());
+        warn(&mut conditions, &warnings, &[], Timestamp::UNIX_EPOCH);
+        assert_eq!(Warning::all_in(&conditions), warnings);
+    }
 
     #[test]
     fn merges_warnings_and_keeps_transition_time() {

@@ -13,7 +13,8 @@ use crate::cluster::{Context, key_of};
 use crate::k8s::pods::is_serving;
 use crate::usage::{BrokerEndpoints, Targets, Usage};
 
-const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+/// With the pause between reconciliations, this bounds the time until a full volume is reported.
+const IDLE_INTERVAL: Duration = Duration::from_secs(30);
 /// A volume with `autoExpand` must not fill between two samples.
 const AUTO_EXPAND_INTERVAL: Duration = Duration::from_secs(15);
 

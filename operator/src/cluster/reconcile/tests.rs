@@ -31,8 +31,7 @@ use crate::pki::{CaSet, Identity};
 #[test]
 fn requeues_soon_while_reconciling() {
     let starts = Health::reconciling(Reason::Starting, "broker 0 is starting");
-    assert_eq!(requeue_interval(&cluster(|_| {}), &starts), REQUEUE_WAITING);
-    assert_eq!(requeue_interval(&three_node_cluster(), &starts), REQUEUE_WAITING);
+    assert_eq!(requeue_interval(&starts), REQUEUE_WAITING);
 }
 
 #[test]
@@ -43,23 +42,21 @@ fn backs_off_while_unchanged() {
         [REQUEUE_CHANGING, REQUEUE_WAITING, REQUEUE_WAITING * 5]
     );
     assert_eq!(pause(86_400), REQUEUE_IDLE);
-    assert_eq!(with_backoff(RESYNC_INTERVAL, Duration::from_secs(86_400)), RESYNC_INTERVAL);
+    assert_eq!(with_backoff(REQUEUE_STALLED, Duration::from_secs(86_400)), REQUEUE_STALLED);
 }
 
 #[test]
-fn idle_single_node_causes_no_work() {
+fn polls_idle_single_node_for_full_volume() {
     let target = cluster(|_| {});
     let observed = running(&target);
     let nodes = nodes(&target, &observed);
     for live in [None, Some(healthy())] {
         let seen = StatusInputs { observed: &observed, nodes: &nodes, live: live.as_ref() };
         let health = health(&target, &seen, &[], &RollAction::Done);
-        assert_eq!(requeue_interval(&target, &health), RESYNC_INTERVAL);
+        assert_eq!(requeue_interval(&health), REQUEUE_IDLE);
     }
-    assert_eq!(
-        requeue_interval(&target, &Health::stalled(Reason::Unschedulable, "no node is available")),
-        REQUEUE_STALLED
-    );
+    let stalled = Health::stalled(Reason::Unschedulable, "no node is available");
+    assert_eq!(requeue_interval(&stalled), REQUEUE_IDLE);
 }
 
 /// Starts an API server that has only the KafkaCluster. `reply` handles writes, so none is stored.

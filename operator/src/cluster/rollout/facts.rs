@@ -20,7 +20,7 @@ use crate::cluster::spec::{Pool, image};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
-use crate::cluster::status::{problem, rejected_template};
+use crate::cluster::status::{node_name, problem, rejected_template};
 use crate::cluster::target::Target;
 use crate::k8s::pods::{self, PodState};
 use crate::k8s::rendered::APPLIED;
@@ -177,10 +177,11 @@ fn node_facts(
         Some(PodState::Ready) => Level::Ready,
         _ => Level::Unready,
     };
+    let name = node_name(id, node.broker);
     let problem = match pod {
-        Some(pod) => problem(id, pod, observed),
+        Some(pod) => problem(&name, pod, observed),
         None => observed.rejected_pods.get(&pool.pod(id)).map(|why| {
-            (Reason::PodRefused, format!("Kubernetes rejected the pod of broker {id}: {why}"))
+            (Reason::PodRefused, format!("Kubernetes rejected the pod of {name}: {why}"))
         }),
     };
     // A single exit, as after a reboot of the Kubernetes node, is not a crash loop.

@@ -15,6 +15,7 @@ use crate::cluster::remembered::reconciling;
 use crate::cluster::{Context, Error};
 use crate::condition::Health;
 use crate::reason::Reason;
+use crate::tenant::Warning;
 
 /// The API server's error text after the path of an unknown field.
 const UNDECLARED: &str = ": field not declared in schema";
@@ -43,9 +44,7 @@ pub(crate) async fn store_status(
     status.unclean_elections = status.unclean_elections.or(before.unclean_elections);
     let warning = status.conditions.iter().find(|it| it.type_ == WARNING).cloned();
     status.conditions = health.conditions(&before.conditions, generation, context.io.now());
-    status
-        .conditions
-        .extend(warning.clone().map(|it| Condition { observed_generation: generation, ..it }));
+    status.conditions.extend(warning.map(|it| Condition { observed_generation: generation, ..it }));
     if status == before {
         return Ok(Some(cluster.clone()));
     }
@@ -56,10 +55,11 @@ pub(crate) async fn store_status(
         other => other?,
     };
     context.events.transition(cluster, &before.conditions, health).await;
-    if let Some(Condition { reason, message, .. }) = warning
-        && !before.conditions.iter().any(|old| old.type_ == WARNING && old.reason == reason)
-    {
-        context.events.publish(cluster, EventType::Warning, &reason, &message).await;
+    let reported = Warning::all_in(&before.conditions);
+    for Warning { reason, message } in Warning::all_in(&status.conditions) {
+        if reported.iter().all(|old| old.reason != reason) {
+            context.events.publish(cluster, EventType::Warning, &reason.name(), &message).await;
+        }
     }
     if let (Some(old), Some(new)) = (&before.certificate_expires, &status.certificate_expires)
         && old != new

@@ -232,6 +232,18 @@ fn waits_for_volume_expansion() {
 }
 
 #[test]
+fn names_dedicated_controller_by_its_role() {
+    let target = three_node_cluster();
+    let mut observed = running(&target);
+    observed.pods.remove("events-brokers-1");
+    let mut nodes = nodes(&target, &observed);
+    nodes[1].broker = false;
+    let seen = StatusInputs { observed: &observed, nodes: &nodes, live: None };
+    let message = super::availability(&target, &seen).message;
+    assert!(message.ends_with("controller 1 is being created"), "{message}");
+}
+
+#[test]
 fn replicated_cluster_stays_ready_without_one_broker() {
     let mut target = three_node_cluster();
     target.quorum_formed = true;
