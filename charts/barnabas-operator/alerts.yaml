@@ -74,6 +74,18 @@ groups:
     annotations:
       summary: '{{ $labels.pod }} rejects writes because its volume is full'
       runbook_url: docs/alerts.md#kafkadiskfull
+  - alert: KafkaDiskNearlyFull
+    # The logs take 80% of the room that they can have, or 3% of the file system is left. The used
+    # share would mislead where the volume is a directory of the host.
+    expr: |
+      sum by (namespace, kafka_barnabas_dev_cluster, pod) (barnabas_log_dir_free_bytes)
+        < sum by (namespace, kafka_barnabas_dev_cluster, pod) (kafka_log_log_size{topic!=""}) / 4
+      or min by (namespace, kafka_barnabas_dev_cluster, pod) (barnabas_log_dir_free_bytes / barnabas_log_dir_capacity_bytes) < 0.03
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The volume of {{ $labels.pod }} is nearly full'
+      runbook_url: docs/alerts.md#kafkadisknearlyfull
   - alert: KafkaDiskFillsUp
     # A node's PVC is named after its pod, which may be temporarily absent.
     expr: |

@@ -51,10 +51,12 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     fs::write(&filler, vec![0_u8; FILLER_BYTES]).context("the filler")?;
     await_storage_errors(&mut client, true)?;
     prometheus.until_raised("KafkaDiskFull")?;
+    prometheus.until_raised("KafkaDiskNearlyFull")?;
     prometheus.until_raised("KafkaDiskFillsUp")?;
     fs::remove_file(&filler)?;
     await_storage_errors(&mut client, false)?;
     prometheus.until_resolved("KafkaDiskFull")?;
+    prometheus.until_resolved("KafkaDiskNearlyFull")?;
     prometheus.until_resolved("KafkaDiskFillsUp")?;
 
     let backup = volume.0.join("aside");

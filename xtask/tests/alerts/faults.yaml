@@ -13,6 +13,9 @@ tests:
   - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x395 1x5'}
   - {series: 'kafka_log_logmanager_offlinelogdirectorycount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
   - {series: 'kafka_log_logmanager_fulllogdirectorycount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
+  - {series: 'barnabas_log_dir_free_bytes{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", log_dir="/data"}', values: '1000x400'}
+  - {series: 'barnabas_log_dir_capacity_bytes{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", log_dir="/data"}', values: '20000x400'}
+  - {series: 'kafka_log_log_size{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", topic="t", partition="0"}', values: '8000x400'}
   - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '1000-1x400'}
   - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '10000x400'}
   - {series: 'up{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="events-a-0"}', values: '1x400'}
@@ -73,6 +76,7 @@ tests:
     - {labels: '{alertname="KafkaDeadLettersBlocked"}', value: 1}
     - {labels: '{alertname="KafkaDiskFillsUp"}', value: 1}
     - {labels: '{alertname="KafkaDiskFull"}', value: 1}
+    - {labels: '{alertname="KafkaDiskNearlyFull"}', value: 1}
     - {labels: '{alertname="KafkaHandlersBusy"}', value: 1}
     - {labels: '{alertname="KafkaLogDirOffline"}', value: 1}
     - {labels: '{alertname="KafkaMetadataBehind"}', value: 1}

@@ -12,6 +12,9 @@ tests:
   - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x57 1x202'}
   - {series: 'kafka_log_logmanager_offlinelogdirectorycount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x60 0x199'}
   - {series: 'kafka_log_logmanager_fulllogdirectorycount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x60 0x199'}
+  - {series: 'barnabas_log_dir_free_bytes{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", log_dir="/data"}', values: '1000x60 9000x199'}
+  - {series: 'barnabas_log_dir_capacity_bytes{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", log_dir="/data"}', values: '20000x260'}
+  - {series: 'kafka_log_log_size{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", topic="t", partition="0"}', values: '8000x260'}
   # The disk was replaced by a larger one.
   - {series: 'kubelet_volume_stats_available_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '1000-1x60 9000x199'}
   - {series: 'kubelet_volume_stats_capacity_bytes{namespace="kafka", persistentvolumeclaim="data-events-a-0"}', values: '10000x260'}

@@ -48,6 +48,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaDamageFound", Damage),
     ("KafkaLogDirOffline", Standalone),
     ("KafkaDiskFull", Standalone),
+    ("KafkaDiskNearlyFull", Standalone),
     ("KafkaDiskFillsUp", Standalone),
     ("KafkaBucketUnusable", Standalone),
     ("KafkaUploadsStalled", Standalone),
