@@ -8,6 +8,7 @@ mod http;
 mod http_apis;
 mod link_status;
 mod log_in;
+pub(crate) mod log_sizes;
 mod monitoring;
 mod replicas;
 mod schema_registry;

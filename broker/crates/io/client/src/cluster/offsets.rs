@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::api::ListOffsetsRequest;
-use barnabas_wire::api::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
+use barnabas_wire::api::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsTopic,
+};
 use futures::future::try_join_all;
 
 use super::error::{ClientError, Rejection, Result};
@@ -14,6 +16,8 @@ use crate::PeerAddress;
 pub const LATEST: i64 = -1;
 /// The sentinel timestamp for the log start offset.
 pub const EARLIEST: i64 = -2;
+/// The sentinel timestamp for the record with the largest timestamp (KIP-734).
+const MAX_TIMESTAMP: i64 = -3;
 
 /// A consumer's `isolation.level`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +47,24 @@ impl Client {
         timestamps: &BTreeMap<Partition, i64>,
         isolation: Isolation,
     ) -> Result<BTreeMap<Partition, i64>> {
+        let found = self.list_offsets(metadata, timestamps, isolation).await?;
+        Ok(found.into_iter().map(|(partition, it)| (partition, it.offset)).collect())
+    }
+
+    /// The largest record timestamp, in milliseconds, of each partition in `metadata` that has a
+    /// leader. A partition without records yields -1.
+    pub async fn newest_timestamps(&self, metadata: &Metadata) -> Result<BTreeMap<Partition, i64>> {
+        let timestamps = metadata.online_partitions().map(|it| (it, MAX_TIMESTAMP)).collect();
+        let found = self.list_offsets(metadata, &timestamps, Isolation::Uncommitted).await?;
+        Ok(found.into_iter().map(|(partition, it)| (partition, it.timestamp)).collect())
+    }
+
+    async fn list_offsets(
+        &self,
+        metadata: &Metadata,
+        timestamps: &BTreeMap<Partition, i64>,
+        isolation: Isolation,
+    ) -> Result<BTreeMap<Partition, ListOffsetsPartitionResponse>> {
         let topics: BTreeSet<&String> = timestamps.keys().map(|(topic, _)| topic).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let mut is_first = true;
@@ -65,7 +87,7 @@ impl Client {
         metadata: &Metadata,
         timestamps: &BTreeMap<Partition, i64>,
         isolation: Isolation,
-    ) -> Result<BTreeMap<Partition, i64>> {
+    ) -> Result<BTreeMap<Partition, ListOffsetsPartitionResponse>> {
         let requests = requests(metadata, timestamps, isolation, self.config.operation_timeout_ms)?;
         let responses = requests.into_iter().map(|(to, request)| self.send(to, request));
         let mut offsets = BTreeMap::new();
@@ -76,7 +98,7 @@ impl Client {
                 let resource = format!("{}-{index}", topic.name);
                 let checked = Rejection::check(resource, partition.error_code, None);
                 checked.map_err(Rejection::by_leader)?;
-                offsets.insert((topic.name.clone(), index), partition.offset);
+                offsets.insert((topic.name.clone(), index), partition);
             }
         }
         Ok(offsets)

@@ -3,6 +3,7 @@
 mod idempotence;
 mod membership;
 mod producer;
+mod sizes;
 
 use std::collections::VecDeque;
 use std::io;

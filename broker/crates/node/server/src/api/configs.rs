@@ -14,6 +14,7 @@ mod links;
 pub(super) mod list_config_resources;
 mod registry_topic;
 mod resource_id;
+mod sizes;
 pub(super) mod tenant_defaults;
 mod tenants;
 mod throttled_replicas;

@@ -1,7 +1,6 @@
 //! Measures the tenants' usage on this broker, for its heartbeats.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +9,6 @@ use barnabas_metadata::Image;
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::usage::{Level, Measurement, Meter, Reading, count_within};
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_tiered_storage::partition_id;
-use barnabas_tiering::RemoteSegment;
 use barnabas_wire::Uuid;
 use tokio::task::coop::consume_budget;
 use tokio::task::yield_now;
@@ -19,7 +16,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::idle_ids;
 use crate::node::Node;
+use crate::node::log_sizes::prorated;
 
+/// In the order of [`Node::with_remote`].
 const BYTE_METERS: [Meter; 3] = [Meter::StoredBytes, Meter::LocalBytes, Meter::RemoteBytes];
 /// How long one measurement waits for disks.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -138,7 +137,7 @@ impl UsageMeter {
                     }
                     if state.leader == node.cluster.identity.node_id {
                         let local = self.local_bytes(&replica, &mut timeout).await;
-                        found = Some(with_remote(node, &replica, local));
+                        found = Some(node.with_remote(&replica, local));
                     }
                     let bytes = found.map(|[Reading::Exact(it) | Reading::AtLeast(it), ..]| it);
                     stored.extend(bytes.map(|bytes| (key, bytes)));
@@ -275,39 +274,4 @@ fn needs_compaction(replica: &Replica, level: Level) -> bool {
     }
     let active = replica.log.segments().last().map_or(0, |segment| segment.size);
     level == Level::Reached || active >= ROLLED_BYTES_MIN.max(replica.log.size() / 2)
-}
-
-/// The readings of [`BYTE_METERS`] for a log with `local` bytes.
-fn with_remote(node: &Node, replica: &Replica, local: u64) -> [Reading; 3] {
-    let (start, local_start) = (replica.log.start_offset(), replica.log.local_start_offset());
-    let manifest = node.bucket().and_then(|it| it.recent_manifest(partition_id(replica.key)));
-    let segments = manifest.as_ref().map_or_default(|it| it.segments_from(start));
-    let below = |until: i64| -> u64 {
-        let bytes = |it: &RemoteSegment| {
-            prorated(it.log_bytes, &(it.base_offset..it.end_offset), &(start..until))
-        };
-        segments.iter().map(bytes).sum()
-    };
-    // A new leader may not have read the manifest yet.
-    let is_known = segments.last().map_or(start, |it| it.end_offset) >= local_start;
-    let reading = |bytes| if is_known { Reading::Exact(bytes) } else { Reading::AtLeast(bytes) };
-    [reading(local + below(local_start)), Reading::Exact(local), reading(below(i64::MAX))]
-}
-
-/// The part of a segment's bytes that is in `wanted`, assuming records of equal size.
-fn prorated(bytes: u64, segment: &Range<i64>, wanted: &Range<i64>) -> u64 {
-    let length = |from: i64, until: i64| u128::try_from(until.saturating_sub(from)).unwrap_or(0);
-    let overlap = length(segment.start.max(wanted.start), segment.end.min(wanted.end));
-    (u128::from(bytes) * overlap / length(segment.start, segment.end).max(1)) as u64
-}
-
-#[cfg(test)]
-mod tests {
-    use super::prorated;
-
-    #[test]
-    fn prorates_segments_by_offsets() {
-        let wanted = [0..10, 0..15, 12..14, 15..i64::MAX, 0..i64::MAX, 25..30];
-        assert_eq!(wanted.map(|it| prorated(100, &(10..20), &it)), [0, 50, 20, 50, 100, 0]);
-    }
 }

@@ -1,6 +1,8 @@
 //! What a tenant's members see without a permission on the cluster.
 
+use barnabas_client::cluster::{LeaderSizes, Size, link_wire};
 use barnabas_metadata::record::{AccessControlEntryRecord, MetadataRecord};
+use barnabas_metadata::reserved::SIZES_RESOURCE;
 use barnabas_metadata::tenant::{Tenant, TenantOption, VISIBLE_BROKER_CONFIGS};
 use barnabas_metadata::usage::Meter;
 use barnabas_net::ListenerRole;
@@ -29,6 +31,20 @@ fn deny_cluster(principal: &str) -> MetadataRecord {
     deny.into()
 }
 
+fn allow_describe(id: u8, topic: &str) -> MetadataRecord {
+    let allow = AccessControlEntryRecord {
+        id: Uuid([id; 16]),
+        resource_type: 2,
+        resource_name: topic.into(),
+        pattern_type: 3,
+        principal: "User:*".into(),
+        host: "*".into(),
+        operation: 8,
+        permission_type: 3,
+    };
+    allow.into()
+}
+
 #[tokio::test]
 async fn member_sees_only_own_topics_that_it_may_describe() {
     let tenant =
@@ -37,17 +53,7 @@ async fn member_sees_only_own_topics_that_it_may_describe() {
     let mut metadata = vec![tenant.record(), deny_cluster("User:eve")];
     for (id, name) in [(1, "shop.open"), (2, "shop.hidden"), (3, "other.open")] {
         metadata.extend(records::topic(name, Uuid([id; 16]), 1, &[NODE]));
-        let describe = AccessControlEntryRecord {
-            id: Uuid([id; 16]),
-            resource_type: 2,
-            resource_name: name.replace("hidden", "unused"),
-            pattern_type: 3,
-            principal: "User:*".into(),
-            host: "*".into(),
-            operation: 8,
-            permission_type: 3,
-        };
-        metadata.push(describe.into());
+        metadata.push(allow_describe(id, &name.replace("hidden", "unused")));
     }
     let broker = broker::start_with(&metadata, |it| it.security.authorizer = deny_by_default());
     let (broker, request) = (broker.await, DescribeLogDirsRequest { topics: None });
@@ -73,6 +79,40 @@ async fn member_sees_only_own_topics_that_it_may_describe() {
     let dir = client("alice").call(4, &request).await.results.remove(0);
     let size = dir.topics[0].partitions[0].partition_size;
     assert_eq!(size.try_into(), Ok(batch.len()), "deleted records do not count");
+}
+
+#[tokio::test]
+async fn user_sees_sizes_of_topics_that_it_may_describe() {
+    let mut metadata = vec![allow_describe(1, "open")];
+    for (id, name) in [(1, "open"), (2, "hidden")] {
+        metadata.extend(records::topic(name, Uuid([id; 16]), 1, &[NODE]));
+    }
+    let broker = broker::start_with(&metadata, |it| it.security.authorizer = deny_by_default());
+    let broker = broker.await;
+    let (replica, clock) = (replica::find(&broker.node, "open", 0), broker.node.clock.as_ref());
+    let batch = requests::plain_record(clock.wall_ms(), b"value");
+    for _ in 0..3 {
+        replica.produce(&batch, false, true, clock).unwrap();
+    }
+    replica.sync(clock).unwrap();
+    replica.delete_records(2).unwrap();
+    let client = broker.local_as(Principal::user("bob"), "SSL", ListenerRole::Broker);
+    let one = batch.len() as u64;
+    let expected = Size { bytes: Some(one), local_bytes: Some(3 * one), remote_bytes: Some(0) };
+    for configuration_keys in [None, Some(["open", "hidden", "absent"].map(String::from).into())] {
+        let resources = vec![DescribeConfigsResource {
+            resource_type: SIZES_RESOURCE,
+            resource_name: String::new(),
+            configuration_keys,
+        }];
+        let request = DescribeConfigsRequest { resources, ..Default::default() };
+        let parts = client.call(4, &request).await.results.remove(0).configs;
+        let sizes: LeaderSizes =
+            link_wire::join(parts.iter().filter_map(|it| it.value.as_ref())).unwrap();
+        assert_eq!(Vec::from_iter(sizes.keys()), ["open"]);
+        let found = sizes["open"][0];
+        assert_eq!((found.size, found.appended.unwrap().1), (expected, 3 * one));
+    }
 }
 
 #[tokio::test]
