@@ -62,7 +62,7 @@ use crate::config::{self, Configs};
         name = "Size",
         type_ = "string",
         json_path = ".status.usage.size",
-        description = "Approximate size, counting one replica per partition"
+        description = "Approximate size of one replica, including the bucket"
     ),
     printcolumn(
         name = "Bytes-In",
@@ -304,8 +304,17 @@ pub struct TopicUsageStatus {
     /// `sizeBytes` as a rounded quantity, such as `1.5Gi`.
     pub size: String,
 
-    /// The size of all partitions, counting one replica of each.
+    /// The size of the retained records on the volumes or in the bucket, counting each once.
     pub size_bytes: i64,
+
+    /// The bytes on the volumes, counting one replica of each partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_bytes: Option<i64>,
+
+    /// The bytes in the bucket, some of which may be on the volumes too. Absent if the brokers do
+    /// not report them; `sizeBytes` then counts only the volumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remote_bytes: Option<i64>,
 
     /// Bytes produced per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -80,10 +80,14 @@ fn measure(status: &KafkaTopicStatus, usage: &Usage) -> Option<TopicUsageStatus>
     let replicas = partitions.saturating_mul(usize::try_from(status.replicas?).ok()?);
     let rates = topic.rates.filter(|_| topic.replicas.len() >= replicas);
     let rate = |select: fn(Rates) -> u64| i64::try_from(select(rates?)).ok();
-    let size = topic.partition_sizes().sum();
+    let local: u64 = topic.partition_sizes().sum();
+    let stored = (topic.stored.partitions == partitions).then_some(topic.stored);
+    let size = stored.map_or(local, |it| it.bytes);
     Some(TopicUsageStatus {
         size: rounded(size),
         size_bytes: size.try_into().ok()?,
+        local_bytes: local.try_into().ok(),
+        remote_bytes: stored.and_then(|it| it.remote_bytes.try_into().ok()),
         bytes_in_per_second: rate(|it| it.bytes_in),
         bytes_out_per_second: rate(|it| it.bytes_out),
         records_in_per_second: rate(|it| it.records_in),
@@ -93,14 +97,22 @@ fn measure(status: &KafkaTopicStatus, usage: &Usage) -> Option<TopicUsageStatus>
 
 fn is_due(old: Option<&TopicUsageStatus>, new: &TopicUsageStatus, created: Timestamp) -> bool {
     let Some(old) = old else { return new.size_bytes > 0 };
+    // A new leader may not know yet what the bucket holds.
+    if old.remote_bytes > Some(0) && new.remote_bytes.is_none() {
+        return false;
+    }
     let pause = (old.sample_time.0.duration_since(created) / 4).min(PAUSE_MAX);
-    let has_changed = |old: Option<i64>, new: Option<i64>| {
-        new.is_some_and(|new| RATE.is_reached(old.unwrap_or_default(), new))
-    };
+    let changes = [
+        (SIZE, Some(old.size_bytes), Some(new.size_bytes)),
+        (SIZE, old.local_bytes, new.local_bytes),
+        (SIZE, old.remote_bytes, new.remote_bytes),
+        (RATE, old.bytes_in_per_second, new.bytes_in_per_second),
+        (RATE, old.bytes_out_per_second, new.bytes_out_per_second),
+    ];
     new.sample_time.0.duration_since(old.sample_time.0) >= pause
-        && (SIZE.is_reached(old.size_bytes, new.size_bytes)
-            || has_changed(old.bytes_in_per_second, new.bytes_in_per_second)
-            || has_changed(old.bytes_out_per_second, new.bytes_out_per_second))
+        && changes.into_iter().any(|(threshold, old, new)| {
+            new.is_some_and(|new| threshold.is_reached(old.unwrap_or_default(), new))
+        })
 }
 
 /// Formats a size as a Kubernetes quantity with at least two significant digits.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use barnabas_client::cluster::LeaderSizes;
 use barnabas_wire::api::describe_log_dirs::{DescribeLogDirsResult, DescribeLogDirsTopic};
 use jiff::Timestamp;
 
@@ -83,6 +84,20 @@ impl Aggregate {
         };
         self.brokers.insert(broker, usage);
         true
+    }
+
+    /// Adds the sizes that a broker reports as a leader, after [`Self::add`] has accepted it.
+    pub(super) fn add_stored(&mut self, sizes: LeaderSizes) {
+        for (name, partitions) in sizes {
+            let Some(topic) = self.topics.get_mut(&name) else { continue };
+            let known = partitions.iter().filter_map(|it| it.size.bytes.zip(it.size.remote_bytes));
+            for (bytes, remote_bytes) in known {
+                let stored = &mut topic.stored;
+                stored.partitions += 1;
+                stored.bytes = stored.bytes.saturating_add(bytes);
+                stored.remote_bytes = stored.remote_bytes.saturating_add(remote_bytes);
+            }
+        }
     }
 
     fn add_damage_only(&mut self, broker: i32, dir: &DescribeLogDirsResult) {

@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use barnabas_client::cluster::LeaderSizes;
 use barnabas_wire::api::describe_log_dirs::DescribeLogDirsResult;
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
@@ -154,14 +155,18 @@ async fn sample(
     let (mut aggregate, mut previous) = (Aggregate::default(), std::mem::take(readings));
     let mut is_within_limits = true;
     while let Some(response) = responses.next().await {
-        let Some((id, address, (dir, reading))) = response else { continue };
+        let Some((id, address, (dir, sizes, reading))) = response else { continue };
         let earlier = previous.remove(&address);
         let interval = earlier.as_ref().zip(reading.as_ref()).map(|(earlier, later)| Interval {
             earlier: &earlier.0,
             later: &later.0,
             elapsed: later.1 - earlier.1,
         });
-        is_within_limits &= aggregate.add(id, dir, interval);
+        if aggregate.add(id, dir, interval) {
+            aggregate.add_stored(sizes);
+        } else {
+            is_within_limits = false;
+        }
         readings.extend(reading.map(|reading| (address, reading)));
     }
     if !is_within_limits {
@@ -178,7 +183,7 @@ async fn query(
     admin: &Admin,
     endpoints: BrokerEndpoints,
     topics_max: usize,
-) -> Option<(DescribeLogDirsResult, Option<Reading>)> {
+) -> Option<(DescribeLogDirsResult, LeaderSizes, Option<Reading>)> {
     // Scrape first, so that the large response is not held while waiting.
     let counters = timeout(REQUEST_TIMEOUT, scrape(endpoints.http, topics_max)).await;
     let reading = counters.ok().flatten().map(|counters| (counters, Instant::now()));
@@ -186,5 +191,7 @@ async fn query(
     let dir = timeout(REQUEST_TIMEOUT, broker.log_dir()).await.ok()?.inspect_err(|error| {
         tracing::debug!(broker = %endpoints.kafka, %error, "failed to describe the log directory");
     });
-    Some((dir.ok()?, reading))
+    let dir = dir.ok()?;
+    let sizes = timeout(REQUEST_TIMEOUT, broker.leader_sizes()).await;
+    Some((dir, sizes.ok().and_then(Result::ok).unwrap_or_default(), reading))
 }

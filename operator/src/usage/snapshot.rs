@@ -68,6 +68,16 @@ pub(crate) struct TopicUsage {
     pub unuploaded: BTreeMap<i32, u64>,
     /// Averaged over about a minute.
     pub rates: Option<Rates>,
+    pub stored: StoredSize,
+}
+
+/// The sum over the partitions of a topic whose leaders know what the bucket holds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StoredSize {
+    pub partitions: usize,
+    /// The retained records, wherever they are.
+    pub bytes: u64,
+    pub remote_bytes: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

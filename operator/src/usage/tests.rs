@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_client::cluster::{LeaderSize, Size};
 use barnabas_wire::api::describe_log_dirs::{
     DamagedOffsets, DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
@@ -104,6 +105,20 @@ fn records_unuploaded_size_of_tiered_leaders() {
     assert!(aggregate.add(0, leader, None) && aggregate.add(1, dir(&[70, 70]), None));
     let usage = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH);
     assert_eq!([0, 1].map(|it| usage.unuploaded_size("orders", it)), [Some(10), None]);
+}
+
+#[test]
+fn sums_stored_sizes_that_leaders_know() {
+    let mut aggregate = Aggregate::default();
+    assert!(aggregate.add(0, dir(&[5, 5, 5]), None));
+    let leader = |bytes| {
+        let size = Size { bytes, local_bytes: Some(5), remote_bytes: Some(40) };
+        LeaderSize { size, ..LeaderSize::default() }
+    };
+    let partitions = [Some(42), None, Some(45)].map(leader).to_vec();
+    aggregate.add_stored([("orders".to_owned(), partitions)].into());
+    let stored = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH).topics["orders"].stored;
+    assert_eq!((stored.partitions, stored.bytes, stored.remote_bytes), (2, 87, 80));
 }
 
 #[test]

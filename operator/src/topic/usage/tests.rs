@@ -1,13 +1,13 @@
 use super::*;
 use crate::condition::Health;
 use crate::reason::Reason;
-use crate::usage::{ReplicaSize, TopicUsage};
+use crate::usage::{ReplicaSize, StoredSize, TopicUsage};
 
 const MIB: u64 = 1 << 20;
 const DAY: i64 = 86_400;
 
 /// Resources for a topic with one partition and two replicas.
-struct Topics(UsageReporter, Vec<KafkaTopicStatus>);
+struct Topics(UsageReporter, Vec<KafkaTopicStatus>, StoredSize);
 
 impl Topics {
     fn new(count: usize) -> Self {
@@ -23,7 +23,7 @@ impl Topics {
             replicas: Some(2),
             ..KafkaTopicStatus::default()
         };
-        Self(UsageReporter::default(), vec![status; count])
+        Self(UsageReporter::default(), vec![status; count], StoredSize::default())
     }
 
     /// Returns how many statuses a sample changes at this age in seconds.
@@ -33,6 +33,7 @@ impl Topics {
         let topic = TopicUsage {
             replicas,
             rates: Some(Rates { bytes_in, ..Rates::default() }),
+            stored: self.2,
             ..TopicUsage::default()
         };
         let topics = [("orders".to_owned(), topic)].into();
@@ -58,6 +59,18 @@ fn writes_only_significant_changes() {
     assert_eq!(topics.writes(3 * DAY, 125 * MIB, 10_000), 1);
     assert_eq!(topics.writes(4 * DAY, 125 * MIB, 0), 1);
     assert_eq!(topics.writes(5 * DAY, 125 * MIB, 100), 0);
+}
+
+#[test]
+fn counts_bucket_and_keeps_it_while_unknown() {
+    let mut topics = Topics::new(1);
+    topics.2 = StoredSize { partitions: 1, bytes: 60 * MIB, remote_bytes: 60 * MIB };
+    assert_eq!(topics.writes(0, 0, 0), 1, "a restored topic has no local records");
+    let usage = topics.1[0].usage.clone().unwrap();
+    assert_eq!((&*usage.size, usage.local_bytes), ("60Mi", Some(0)));
+    assert_eq!(usage.remote_bytes, Some(60 << 20));
+    topics.2 = StoredSize::default();
+    assert_eq!(topics.writes(DAY, MIB, 0), 0);
 }
 
 #[test]
