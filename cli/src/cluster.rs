@@ -3,7 +3,6 @@
 mod configs;
 pub(crate) mod health;
 pub(crate) mod position;
-mod sizes;
 
 use std::ops::Deref;
 use std::sync::Arc;

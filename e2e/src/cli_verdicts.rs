@@ -60,7 +60,7 @@ const TABLE: &[(&str, [Expected; 5])] = &[
             Shows("orders"),
             UNREACHABLE,
             Shows("not counted"),
-            Shows(r#""bytes": null"#),
+            Shows(r#""remoteBytes": 0"#),
             Shows("orders"),
         ],
     ),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_client::cluster::TopicSizes;
 use serde_json::json;
 
 use crate::cluster::{
@@ -25,7 +26,8 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await
     };
     let (starts, ends) = (offsets(EARLIEST).await?, offsets(LATEST).await?);
-    let partitions = partitions(&metadata, &starts, &ends);
+    let sizes = Box::pin(cluster.topic_sizes(&metadata)).await;
+    let partitions = partitions(&metadata, &starts, &ends, &sizes);
     let mut configs = Table::new(&["topic", "config", "value"]);
     for name in names {
         let topic = Resource { kind: ResourceKind::Topic, name: name.clone() };
@@ -49,13 +51,25 @@ fn partitions(
     metadata: &Metadata,
     starts: &BTreeMap<Partition, i64>,
     ends: &BTreeMap<Partition, i64>,
+    sizes: &TopicSizes,
 ) -> Table {
-    let mut table =
-        Table::new(&["topic", "partition", "leader", "replicas", "inSync", "start", "end"]);
+    let mut table = Table::new(&[
+        "topic",
+        "partition",
+        "leader",
+        "replicas",
+        "inSync",
+        "start",
+        "end",
+        "bytes",
+        "localBytes",
+        "remoteBytes",
+    ]);
     for (name, topic) in &metadata.topics {
         for partition in &topic.partitions {
             let key = (name.clone(), partition.partition_index);
             let leader = metadata.brokers.get(&partition.leader_id).map(|leader| leader.id);
+            let size = sizes.sum([&key]);
             table.push([
                 json!(name),
                 json!(partition.partition_index),
@@ -64,6 +78,9 @@ fn partitions(
                 json!(partition.isr_nodes),
                 json!(starts.get(&key)),
                 json!(ends.get(&key)),
+                json!(size.bytes),
+                json!(size.local_bytes),
+                json!(size.remote_bytes),
             ]);
         }
     }

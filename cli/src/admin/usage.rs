@@ -46,7 +46,7 @@ pub(crate) fn table(tenants: &[TenantUsage]) -> Table {
 }
 
 /// The usage that `new` will have. The brokers have measured only the prefixes of `old`, so the
-/// usage of other prefixes is estimated. Sizes are those on the leaders' volumes.
+/// usage of other prefixes is estimated.
 pub(crate) async fn expected(
     cluster: &Cluster,
     old: Option<&Tenant>,
@@ -70,11 +70,13 @@ pub(crate) async fn expected(
         !topic.is_internal && new.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
     });
     let partitions: usize = metadata.topics.values().map(|topic| topic.partitions.len()).sum();
-    let bytes: i64 = cluster.leader_sizes(&metadata).await.values().sum();
+    let sizes = Box::pin(cluster.topic_sizes(&metadata)).await;
+    let each = metadata.online_partitions().map(|partition| sizes.sum([&partition]));
+    let bytes: u64 = each.filter_map(|size| size.bytes.or(size.local_bytes)).sum();
     usage.used.extend([
         (Limit::Topics, metadata.topics.len() as u64),
         (Limit::Partitions, partitions as u64),
-        (Limit::StoredBytes, bytes.unsigned_abs()),
+        (Limit::StoredBytes, bytes),
     ]);
     Ok(usage)
 }

@@ -1,5 +1,5 @@
-//! `barnabas top`: ranks topics by throughput, groups by lag, clients by traffic, and tenants by
-//! usage.
+//! `barnabas top`: ranks topics by throughput or size, groups by lag, clients by traffic, and
+//! tenants by usage.
 
 mod clients;
 mod tenants;
@@ -12,6 +12,7 @@ use futures::FutureExt;
 
 use self::clients::Clients;
 use self::tenants::Tenants;
+use self::topics::Topics;
 use crate::admin::lag;
 use crate::connection::ConnectionArguments;
 use crate::error::Result;
@@ -20,8 +21,12 @@ use crate::output::{Format, Report};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopCommand {
-    /// List topics by produce rate, highest first.
-    Topics(Sampling),
+    /// List topics by produce rate or size, highest first.
+    ///
+    /// Sizes count one replica. BYTES are the retained records, wherever they are. LOCAL-BYTES on
+    /// the leaders' volumes and REMOTE-BYTES in the bucket can overlap. Apache Kafka reports
+    /// neither remote bytes nor byte rates; a dash means unknown.
+    Topics(Topics),
     /// List groups by lag, highest first.
     Groups(Sampling),
     /// List the clients of a Barnabas cluster by traffic or request time, highest first.
@@ -61,9 +66,9 @@ pub(crate) async fn run(
     output: Format,
 ) -> Result<Report> {
     match command {
-        TopCommand::Topics(sampling) => {
+        TopCommand::Topics(it) => {
             let cluster = connection.cluster().await?;
-            sampling.watch.repeat(output, &|| topics::run(&cluster, *sampling).boxed_local()).await
+            it.sampling.watch.repeat(output, &|| topics::run(&cluster, *it).boxed_local()).await
         }
         TopCommand::Groups(sampling) => {
             let cluster = connection.cluster().await?;

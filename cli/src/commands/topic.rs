@@ -1,18 +1,20 @@
 //! `barnabas topic`.
 
 mod copy;
+mod list;
 mod manifest;
 mod restore;
 mod trim;
+pub(crate) mod unmanaged;
 
 use barnabas_client::cluster::creatable_topic;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::{Args, Subcommand};
-use serde_json::json;
 
 use self::copy::CopyTopic;
+use self::list::List;
 use self::restore::Restore;
 use self::trim::Trim;
 use crate::admin::configs;
@@ -21,18 +23,14 @@ use crate::admin::topics::describe;
 use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind};
 use crate::error::{Error, Result};
 use crate::input::{assignment, rate};
+use crate::output::Report;
 use crate::output::changes::Changes;
-use crate::output::{Report, Table};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopicCommand {
-    /// List topics.
-    List {
-        /// Include internal topics.
-        #[arg(long)]
-        internal: bool,
-    },
-    /// Show the partitions, replicas, offsets, config overrides and cluster links of topics.
+    /// List topics with their sizes.
+    List(List),
+    /// Show the partitions, replicas, offsets, sizes, config overrides and cluster links of topics.
     Describe {
         /// Topics to describe.
         #[arg(value_name = "TOPIC", required = true)]
@@ -141,7 +139,7 @@ pub(crate) struct Alter {
 
 pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Report> {
     match command {
-        TopicCommand::List { internal } => list(cluster, *internal).await,
+        TopicCommand::List(list) => list::run(cluster, list).await,
         TopicCommand::Describe { topics } => describe(cluster, topics).await,
         TopicCommand::Create(create) => create_topics(cluster, create).await,
         TopicCommand::Delete { topics, internal, dry_run } => {
@@ -152,25 +150,6 @@ pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Rep
         TopicCommand::Copy(copy) => Box::pin(copy::run(cluster, copy)).await,
         TopicCommand::Restore(restore) => Box::pin(restore::run(cluster, restore)).await,
     }
-}
-
-async fn list(cluster: &Cluster, internal: bool) -> Result<Report> {
-    let metadata = cluster.metadata(None).await?;
-    let moves = cluster.moves(&metadata).await;
-    let mut table = Table::new(&["name", "partitions", "replicas", "underReplicated"]);
-    for (name, topic) in &metadata.topics {
-        if internal || !topic.is_internal {
-            let behind = topic.partitions.iter().filter(|it| moves.is_under_replicated(name, it));
-            let (replicas, behind) = (replicas(topic), behind.count());
-            table.push([
-                json!(name),
-                json!(topic.partitions.len()),
-                json!(replicas),
-                json!(behind),
-            ]);
-        }
-    }
-    Ok(Report::from_table("topics", table))
 }
 
 fn replicas(topic: &MetadataResponseTopic) -> usize {
