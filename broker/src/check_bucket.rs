@@ -1,5 +1,7 @@
 //! `barnabas-broker check-bucket`: tests the bucket settings without starting a node.
 
+use barnabas_backup_core::status::FOREIGN_BACKUP_LABEL;
+use barnabas_backup_store::{BackupReader, UtcTime};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::{Bucket, probe};
 use barnabas_runtime::machine;
@@ -60,8 +62,32 @@ async fn check(
     if let Some((owner, id)) = owner.as_deref().zip(cluster_id)
         && owner != id
     {
-        return Err(ClaimError::OtherCluster(owner.to_owned()).into());
+        return Err(describe_foreign(&bucket, owner).await.into());
     }
     probe(&bucket, machine::random()).await?;
     Ok(owner)
+}
+
+/// Names the backups of the prefix's `owner`, because a recreated cluster finds its own there.
+async fn describe_foreign(bucket: &Bucket, owner: &str) -> String {
+    let claimed = ClaimError::OtherCluster(owner.to_owned());
+    let catalog = match BackupReader::new(bucket, owner).catalog().await {
+        Ok(catalog) => catalog,
+        Err(error) => return format!("{claimed}. It may have backups to restore, but: {error}"),
+    };
+    match (catalog.latest(), catalog.newest()) {
+        (Some(backup), _) => format!(
+            "the bucket prefix belongs to cluster {owner}, {FOREIGN_BACKUP_LABEL} {} from {}; give \
+             this cluster a prefix of its own, and to restore that backup, set \
+             barnabas.restore.url to the old one",
+            backup.generation,
+            UtcTime(backup.started_ms)
+        ),
+        (None, Some(partial)) => format!(
+            "{claimed}. The prefix has only partial backups, which a restore must name: the \
+             latest is generation {}",
+            partial.generation
+        ),
+        (None, None) => claimed.to_string(),
+    }
 }

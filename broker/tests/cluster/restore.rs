@@ -234,6 +234,13 @@ fn reports_missing_restore_key_and_claimed_prefix() {
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(printed.contains("credentials will not be restored"), "{output:?}");
 
+    let output = broker(&["check-bucket", "--cluster-id", NEW_CLUSTER])
+        .arg(format!("--override=barnabas.bucket.url=file://{}", source.display()))
+        .output()
+        .unwrap();
+    let expected = format!("{CLUSTER}, whose latest backup is generation ");
+    assert!(String::from_utf8_lossy(&output.stderr).contains(&expected), "{output:?}");
+
     let settings = format!("barnabas.bucket.url=file://{}\n", source.display());
     let twin = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
     eventually(TIMEOUT, || twin.status(1, "/backup")["error"].to_string().contains(CLUSTER));

@@ -1,5 +1,6 @@
 //! Decides the next step of a check. No I/O.
 
+use barnabas_backup_core::status::FOREIGN_BACKUP_LABEL;
 use k8s_openapi::api::core::v1::Pod;
 use serde::Deserialize;
 use serde_json::Value;
@@ -53,8 +54,21 @@ pub(super) fn next(spec: &Spec, mut objects: Vec<Rendered>, observed: &Observed)
         .or_else(|| pods::unschedulable(&pod))
         .filter(|_| !pods::is_transient_failure(&pod, BROKER_CONTAINER, observed.at));
     cause.map_or(CheckStep::Running, |cause| {
+        let cause = with_restore_advice(&cause, spec, observed).unwrap_or(cause);
         CheckStep::Failed(format!("pod {} reports: {}", desired.name, cause.trim()))
     })
+}
+
+/// Replaces the check's advice if it has found another cluster's backup.
+fn with_restore_advice(cause: &str, spec: &Spec, observed: &Observed) -> Option<String> {
+    let (owner, rest) = cause.split_once(FOREIGN_BACKUP_LABEL)?;
+    let (backup, _) = rest.split_once(';')?;
+    let has_volumes = observed.has_any_nodes(spec) || !observed.claims.is_empty();
+    let advice = spec.bucket.as_ref()?.restore_advice(has_volumes);
+    Some(format!(
+        "{owner}{FOREIGN_BACKUP_LABEL}{backup}. {advice}. For an unrelated cluster, only change \
+         tieredStorage.url"
+    ))
 }
 
 pub(super) fn running(spec: &Spec) -> Health {

@@ -1,4 +1,5 @@
 use barnabas_backup_core::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup_core::status::FOREIGN_BACKUP_LABEL;
 use barnabas_backup_core::{BackupKey, seal_files};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -87,6 +88,23 @@ async fn nodes_get_settings_only_after_check_passes() {
     world.observed = running(&accepted.0);
     assert_eq!(world.resolve().await, accepted);
     assert!(world.pod().is_null());
+}
+
+#[tokio::test]
+async fn names_restore_source_if_prefix_has_foreign_backup() {
+    let output = format!("belongs to cluster Old, {FOREIGN_BACKUP_LABEL} 41; set a config\n");
+    for (observed, step) in [
+        (Observed::default(), "41. To restore that cluster, give this KafkaCluster an unused"),
+        (running(&cluster(|_| {})), "create a KafkaCluster with another name"),
+    ] {
+        let mut world = World::new(observed, with_bucket);
+        world.resolve().await;
+        world.exit(1, &output);
+        let (kept, pending) = world.resolve().await;
+        assert!(kept.bucket.is_none() && pending.contains(step), "{pending}");
+        assert!(pending.contains("`restoreFrom: {url: s3://kafka/new}`"), "{pending}");
+        assert!(!pending.contains("set a config"), "{pending}");
+    }
 }
 
 #[tokio::test]

@@ -51,6 +51,22 @@ impl BucketSettings {
         backup.map_or_default(Backup::retention_configs)
     }
 
+    /// The next step if the prefix belongs to another cluster, which may be a lost predecessor.
+    /// Only a cluster without volumes can still be restored.
+    pub(crate) fn restore_advice(&self, has_volumes: bool) -> String {
+        let step = if has_volumes {
+            "A restore needs new volumes, and this cluster already has some. To restore that \
+             cluster, create a KafkaCluster with another name, no clusterId,"
+        } else {
+            "To restore that cluster, give this KafkaCluster"
+        };
+        format!(
+            "{step} an unused prefix in tieredStorage.url, and `restoreFrom: {{url: {}}}`. If that \
+             cluster's volumes still exist, recover it from them instead, which loses no records",
+            self.storage.url
+        )
+    }
+
     /// Each store's part of its config names, its URL and its access settings.
     pub(crate) fn stores(&self) -> impl Iterator<Item = (&'static str, &str, &BucketAccess)> {
         let source = self.source.iter().map(|it| ("restore", it.url.as_str(), &it.access));

@@ -7,6 +7,9 @@ pub use crate::read_back::LastVerified;
 
 /// The path of the status. A node without a bucket, or without the broker role, responds with 404.
 pub const PATH: &str = "/backup";
+/// Marks the error of `check-bucket` for another cluster's prefix that has a complete backup. The
+/// operator replaces the advice after the next semicolon with its own.
+pub const FOREIGN_BACKUP_LABEL: &str = "whose latest backup is generation";
 
 /// One broker's view of the cluster's backups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

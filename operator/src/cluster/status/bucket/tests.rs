@@ -136,9 +136,18 @@ fn names_records_that_need_attention() {
 }
 
 #[test]
+fn claimed_prefix_leads_to_restore_on_new_volumes() {
+    let claimed = json!({"tiering": {"bucket": "ClaimedByOtherCluster", "message": "why"}});
+    let (status, _) = reconcile(&mut edited(with_bucket), 0, &[json!({}), claimed]);
+    assert_eq!(status["conditions"][0]["reason"], "PrefixInUse");
+    let message = status["conditions"][0]["message"].as_str().unwrap();
+    assert!(message.contains("node 1: why. A restore needs new volumes"), "{message}");
+    assert!(message.contains("`restoreFrom: {url: s3://kafka/new}`"), "{message}");
+}
+
+#[test]
 fn reports_errors_of_any_node() {
     for (responses, reason) in [
-        (json!({"tiering": {"bucket": "ClaimedByOtherCluster", "message": "why"}}), "PrefixInUse"),
         (json!({"tiering": {"bucket": "Unavailable", "message": "why"}}), "BucketUnavailable"),
         (json!({"restore": {"error": "why"}}), "RestoreDelayed"),
         (json!({"backup": {"error": "why"}}), "BackupOverdue"),

@@ -37,8 +37,9 @@ pub(super) fn all(
     let omissions = phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone()));
     let expiring = first(nodes, |node| node.restore.as_ref()?.retention_warning.clone());
     let rewound = nodes.iter().find_map(|node| node.backup.as_ref()?.rewind_warning.clone());
+    let claimed = bucket_in_state(nodes, BucketState::ClaimedByOtherCluster);
     let causes = [
-        (Reason::PrefixInUse, bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
+        (Reason::PrefixInUse, claimed.map(|it| format!("{it}. {}", settings.restore_advice(true)))),
         (Reason::UploadsStalled, stalled_uploads(nodes)),
         (Reason::BucketUnavailable, bucket_in_state(nodes, BucketState::Unavailable)),
         (Reason::RestoreDelayed, first(nodes, |node| node.restore.as_ref()?.error.clone())),
