@@ -170,7 +170,7 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
     ),
     validation = Rule::new(rules::IDS_NOT_REUSED).message(
         "a pool cannot take over the node IDs of a pool that it replaces, because both run until \
-         the replicas have moved: give it its own range, for example with firstNodeId: 100"
+         the replicas have moved: set its firstNodeId above the IDs of all old and new pools"
     ),
     validation = Rule::new(rules::INITIAL_CONTROLLERS_STAY).message(
         "a controller pool cannot be removed before the quorum has formed: wait until the cluster \
@@ -222,8 +222,8 @@ pub struct KafkaClusterSpec {
              b.firstNodeId + b.replicas <= a.firstNodeId))"
         )
         .message(
-            "node pools have overlapping node IDs: give each pool its own range, for example \
-             with firstNodeId: 100"
+            "node pools have overlapping node IDs: set one pool's firstNodeId above the IDs of \
+             all others, with room for them to grow"
         ),
     )]
     pub node_pools: Vec<NodePool>,
