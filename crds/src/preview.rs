@@ -119,7 +119,7 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("image", json!(spec.image)),
         ("imagePullPolicy", spec.image_pull_policy.map_or(json!("IfNotPresent"), |it| json!(it))),
         ("imagePullSecrets", json!(spec.image_pull_secrets)),
-        ("listeners", spec.listeners.iter().map(listener_settings).collect()),
+        ("listeners", listeners(spec, pool)),
         ("rack", json!([pool.rack, uses_topology.then_some(topology_key)])),
         ("resources", json!(pool.effective_resources())),
         ("template", json!(template)),
@@ -132,6 +132,16 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
     let apis = apis.map(|it| (it.kind.field, json!([it.listener, it.takeover, it.console])));
     let fields = fields.into_iter().chain(apis).map(|(name, value)| (name.to_owned(), value));
     fields.chain(configs.map(|(name, value)| (name, json!(value)))).collect()
+}
+
+/// Dedicated controllers depend only on whether clients authenticate, which decides on ACLs.
+fn listeners(spec: &KafkaClusterSpec, pool: &NodePool) -> Value {
+    if pool.roles.contains(&Role::Broker) {
+        return spec.listeners.iter().map(listener_settings).collect();
+    }
+    let kinds: BTreeSet<bool> =
+        spec.listeners.iter().map(|it| it.authentication.is_some()).collect();
+    json!(spec.authorization.is_none().then_some(kinds))
 }
 
 /// Routing, Service settings, network policies and the names of Secrets do not affect the pods.

@@ -44,7 +44,8 @@ pub(crate) use config_map::{
 };
 pub(crate) use quorum::{static_voters, voter_listener};
 pub(crate) use security::{
-    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, TlsStage, keystore_file, stage_of, truststore_file,
+    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, TlsStage, keystore_file, maps_client_listeners,
+    stage_of, truststore_file,
 };
 
 /// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.

@@ -179,12 +179,20 @@ pub(crate) struct Pool {
     pub default_images: Vec<String>,
     /// The dynamic configs that the pods' config file keeps in place of those in the spec.
     pub pinned_configs: Option<BTreeMap<String, String>>,
+    /// Whether dedicated controllers keep the pods of release 0.5.0, which list client listeners.
+    pub keeps_client_listeners: bool,
     pub settings: PoolSettings,
     /// The user's labels and annotations for the PVCs.
     pub claim_metadata: Option<PodMetadata>,
 }
 
 impl Pool {
+    /// Whether the pods depend on the client listeners.
+    #[must_use]
+    pub(crate) fn has_client_listeners(&self) -> bool {
+        self.broker || self.keeps_client_listeners
+    }
+
     /// Ids of the pool's nodes, which are the ordinals of its pods.
     pub(crate) fn node_ids(&self) -> impl Iterator<Item = i32> + use<> {
         self.first_node_id..self.first_node_id + self.replicas
@@ -572,6 +580,7 @@ fn pools(raw: &KafkaCluster, pools: &[NodePool], image: &str, defaults: &Default
         delete_claim: pool.storage.delete_claim,
         auto_expand: pool.storage.auto_expand.clone(),
         pinned_configs: None,
+        keeps_client_listeners: false,
         default_images: if spec.image.is_none() { vec![image.to_owned()] } else { Vec::new() },
         settings: PoolSettings {
             resources: pool.effective_resources(),

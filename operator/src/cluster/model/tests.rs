@@ -501,6 +501,20 @@ fn replaced_broker_leads_only_after_client_caches_expire() {
 }
 
 #[test]
+fn new_listener_restarts_no_dedicated_controller() {
+    let mut model = start(
+        "nodePools: [{name: a, roles: [broker], replicas: 3}, \
+         {name: c, roles: [controller], firstNodeId: 9}]",
+    );
+    let before = model.typed();
+    model.edit("listeners: [{name: clients, port: 9092}, {name: more, port: 9094}]");
+    let predicted = predict(Some(&before), &model.typed());
+    model.settle();
+    assert_eq!(restarts(&model), [0, 1, 2]);
+    assert!(predicted.into_iter().flat_map(|it| it.nodes).eq([0, 1, 2]));
+}
+
+#[test]
 fn preview_matches_operator() {
     let pools = |a: &str, b: &str| {
         format!("nodePools: [{{name: a, {a}}}, {{name: b, roles: [broker], firstNodeId: 9, {b}}}]")

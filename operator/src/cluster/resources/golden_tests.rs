@@ -44,6 +44,7 @@ nodePools:
 fn without_links(mut target: Target) -> Target {
     target.runs_links = false;
     target.anonymous_access = None;
+    target.pools[0].keeps_client_listeners = true;
     target
 }
 

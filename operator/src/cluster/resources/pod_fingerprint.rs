@@ -17,7 +17,13 @@ use crate::fingerprint;
 /// Hashes the settings that affect the pods, except for the image, which is compared directly.
 /// `topology_key` is `None` if the pods do not use it.
 pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) -> String {
-    let listeners: Vec<Value> = target.listeners.iter().map(listener).collect();
+    let listeners: Value = if pool.has_client_listeners() {
+        target.listeners.iter().map(listener).collect()
+    } else {
+        // Controllers authorize forwarded requests, so the authorizer and its super users matter.
+        let access = [target.has_users(), target.open_listeners().next().is_some()];
+        json!(target.authorization.is_none().then_some(access))
+    };
     let cluster_settings = (
         target.image_pull_policy.as_str(),
         &target.image_pull_secrets,
@@ -30,7 +36,7 @@ pub(super) fn compute(target: &Target, pool: &Pool, topology_key: Option<&str>) 
         object([("requests", non_empty(json!(requests))), ("limits", non_empty(json!(limits)))]);
     let pool_settings = (resources, &pool.rack, template(&pool.template));
     let mut text = json!([cluster_settings, pool_settings]).to_string();
-    text.extend(target.needs_tls().then_some("Closed"));
+    text.extend((pool.has_client_listeners() && target.needs_tls()).then_some("Closed"));
     for (api, _) in http_apis::of_pool(target, pool) {
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
         text.extend(api.console.as_ref().map(|console| json!(console).to_string()));

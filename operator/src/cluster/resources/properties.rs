@@ -52,7 +52,10 @@ fn managed(target: &Target, pool: &Pool) -> [(&'static str, String); 4] {
     [
         ("process.roles", roles.join(",")),
         ("controller.listener.names", target.layout.internal_listeners()[0].to_owned()),
-        ("listener.security.protocol.map", security::protocols(target)),
+        (
+            "listener.security.protocol.map",
+            security::protocols(target, pool.has_client_listeners()),
+        ),
         ("listeners", listeners::sockets(target, pool)),
     ]
 }

@@ -6,6 +6,7 @@ use barnabas_crds::cluster::{
     Authorization, Listener, ListenerAuthenticationType, ListenerOauth, ListenerType,
 };
 
+use super::listeners::value_in;
 use super::service_account;
 use crate::cluster::spec::{Pool, tls_configs};
 use crate::cluster::target::Target;
@@ -58,10 +59,16 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
     }
 }
 
+/// Whether a configuration has the protocols of exactly the target's client listeners.
+#[must_use]
+pub(crate) fn maps_client_listeners(target: &Target, config: &str) -> bool {
+    value_in(config, PROTOCOLS) == Some(protocols(target, true).as_str())
+}
+
 /// The protocol of each listener: `listener.security.protocol.map`.
-pub(super) fn protocols(target: &Target) -> String {
+pub(super) fn protocols(target: &Target, with_clients: bool) -> String {
     let internal = target.layout.internal_listeners().map(|name| format!("{name}:SSL"));
-    let clients = target.listeners.iter().map(|listener| {
+    let clients = target.listeners.iter().filter(|_| with_clients).map(|listener| {
         format!("{}:{}", target.layout.listener_name(listener), protocol(listener))
     });
     internal.into_iter().chain(clients).collect::<Vec<_>>().join(",")
@@ -83,8 +90,9 @@ pub(super) fn properties(target: &Target, pool: &Pool) -> BTreeMap<String, Strin
     let mut set = |name: String, value: String| properties.insert(name, value);
     set("ssl.keystore.location".to_owned(), format!("{MOUNT}/{NODE}"));
     set("ssl.truststore.location".to_owned(), format!("{MOUNT}/{NODES_CA}"));
-    if target.listeners.iter().any(|listener| listener.effective_type() != ListenerType::Internal) {
-        // External addresses change over time.
+    let is_external = |listener: &Listener| listener.effective_type() != ListenerType::Internal;
+    // External addresses change over time, and all nodes share the certificate that has them.
+    if !pool.has_client_listeners() || target.listeners.iter().any(is_external) {
         set("ssl.allow.san.changes".to_owned(), true.to_string());
     }
     let [controller, replication] = target.layout.internal_listeners();
