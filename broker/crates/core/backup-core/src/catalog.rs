@@ -1,5 +1,6 @@
 //! The only mutable object of a cluster's backups.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_tiering::FormatError;
@@ -252,28 +253,35 @@ impl Catalog {
     }
 
     /// The warning for a cluster restore from `generation`, if earlier generations had topics that
-    /// it lacks. Names the most recently deleted ones.
+    /// it lacks. Names the most recently deleted ones and then the largest, so that neither small
+    /// temporary topics nor old deletions hide a loss.
     pub fn deleted_topics_warning(&self, generation: u64) -> Option<String> {
-        let deleted = || {
-            let entries = self.deleted_topics.iter().rev();
-            entries.filter(|it| !it.is_rewound && it.generation < generation)
-        };
-        let is_kept = |topic: &DeletedTopic| self.find(Some(topic.generation)).is_some();
+        let entries = self.deleted_topics.iter().rev();
+        let mut deleted: Vec<_> =
+            entries.filter(|it| !it.is_rewound && it.generation < generation).collect();
+        deleted.sort_by_key(|it| Reverse((it.generation, it.log_bytes)));
+        let count = deleted.len();
+        deleted[count.min(NAMED_TOPICS_MAX / 2)..].sort_by_key(|it| Reverse(it.log_bytes));
+        let restored_ms = self.find(Some(generation)).map_or(0, |it| it.started_ms);
         let describe = |topic: &DeletedTopic| {
-            let expiry = if is_kept(topic) { "" } else { ", expired" };
-            let DeletedTopic { name, id, generation, .. } = topic;
-            format!("{name} (last in generation {generation}{expiry}, id {id})")
+            let DeletedTopic { name, id, generation: last, log_bytes, .. } = topic;
+            let expiry = if self.find(Some(*last)).is_some() { "" } else { ", expired" };
+            let minutes = restored_ms.saturating_sub(topic.backup_ms).max(0) / 60_000;
+            format!(
+                "{name} (last in generation {last}{expiry}, {minutes} min earlier, {log_bytes} \
+                 bytes, id {id})"
+            )
         };
-        deleted().next()?;
-        let step = "to get them back, repeat the restore with barnabas.restore.deleted.topics";
-        let mut names: Vec<_> = deleted().take(NAMED_TOPICS_MAX).map(describe).collect();
-        let others = deleted().count() - names.len();
-        names.extend((others > 0).then(|| format!("and {others} more in `barnabas backup list`")));
-        // The next step comes first, because a status message may be truncated.
-        Some(format!(
-            "generation {generation} lacks topics that were deleted before it; {step}: {}",
-            names.join(", ")
-        ))
+        let names: Vec<_> = deleted.into_iter().take(NAMED_TOPICS_MAX).map(describe).collect();
+        // The count and the next step come first, because a status message may be truncated.
+        (count > 0).then(|| {
+            format!(
+                "generation {generation} lacks topics that were deleted before it ({count} in \
+                 `barnabas backup list`); if that was not intended, repeat the restore with \
+                 barnabas.restore.deleted.topics: {}",
+                names.join(", ")
+            )
+        })
     }
 
     /// The backups from before a topic's log went backwards, oldest first.

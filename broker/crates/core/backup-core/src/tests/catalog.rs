@@ -74,14 +74,35 @@ fn warns_of_topics_deleted_before_restored_generation() {
     assert_eq!(catalog.deleted_topics_warning(1), None);
     let expired = catalog.deleted_topics_warning(2).unwrap();
     assert!(
-        expired.contains("deleted.topics: orders (last in generation 1, expired, id "),
+        expired.contains("deleted.topics: orders (last in generation 1, expired, "),
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
-    let first =
-        format!("deleted.topics: orders (last in generation 2, id {}), orders", deleted(2).id);
+    let id = deleted(2).id;
+    let first = format!("topics: orders (last in generation 2, 0 min earlier, 0 bytes, id {id}), ");
     assert!(kept.contains(&first), "{kept}");
-    assert!(kept.contains("and 2 more"), "{kept}");
+    assert!(kept.contains("(12 in `barnabas backup list`)"), "{kept}");
+    assert_eq!(kept.matches("orders").count(), 10);
+}
+
+#[test]
+fn names_latest_and_largest_deleted_topics() {
+    let deleted = |name: &str, last, log_bytes| DeletedTopic {
+        name: name.to_owned(),
+        log_bytes,
+        ..DeletedTopic::new(&topic(vec![]), &summary(last, 0), summary(9, 0).topics, 0)
+    };
+    for (lost, other) in [
+        (deleted("lost", 1, 900), deleted("preview", 2, 5)),
+        (deleted("lost", 2, 900), deleted("preview", 2, 5)),
+        (deleted("lost", 2, 5), deleted("retired", 1, 900)),
+    ] {
+        let deleted_topics = [vec![lost], vec![other; 20]].concat();
+        let generations = vec![summary(3, 24 * 60_000)];
+        let catalog = Catalog { generations, deleted_topics, ..Catalog::default() };
+        let warning = catalog.deleted_topics_warning(3).unwrap();
+        assert!(warning.contains("lost (") && warning.contains(", 24 min earlier, "), "{warning}");
+    }
 }
 
 #[test]
