@@ -1,5 +1,7 @@
 //! `barnabas backup`: reads a bucket directly, so it also works after the cluster is lost.
 
+mod bucket;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -7,12 +9,12 @@ use barnabas_backup_core::{BackupKey, Catalog, Generation, ReadBack, partial_war
 use barnabas_backup_store::{
     BackupReader, Depth, ReadError, Verification, verify_generation, verify_topics,
 };
-use barnabas_cloud_stores::CloudStores;
-use barnabas_objects::{Bucket, Credentials, StoreError, StoreSettings};
+use barnabas_objects::Bucket;
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
+use self::bucket::BucketArguments;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
@@ -81,41 +83,19 @@ impl Damage {
     }
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct BucketArguments {
-    /// The cluster's bucket and prefix, as an `s3://`, `gs://`, `az://` or `file://` URL.
-    url: String,
-    /// Endpoint of the object store, if it is not the provider's default.
-    #[arg(long, value_name = "URL")]
-    endpoint: Option<String>,
-    /// S3 region.
-    #[arg(long)]
-    region: Option<String>,
-    /// Azure storage account.
-    #[arg(long)]
-    account: Option<String>,
-    /// Additional CA certificates for the endpoint, in PEM format.
-    #[arg(long, value_name = "FILE")]
-    endpoint_ca: Option<PathBuf>,
-    /// Directory with one file per credential, such as `AWS_ACCESS_KEY_ID`.
-    #[arg(long, value_name = "DIR")]
-    credentials_dir: Option<PathBuf>,
-    /// Use the cloud identity of this pod or machine.
-    #[arg(long, conflicts_with = "credentials_dir")]
-    workload_identity: bool,
-}
-
 pub(crate) async fn run(
     connection: &ConnectionArguments,
     command: &BackupCommand,
 ) -> Result<Report> {
     match command {
         BackupCommand::List { bucket, generation } => {
-            list(&bucket.open()?, *generation).await.map_err(|error| failure(&error))
+            let bucket = Box::pin(bucket.open(connection)).await?;
+            list(&bucket, *generation).await.map_err(|error| failure(&error))
         }
         BackupCommand::Verify(verify) => {
             let key = verify.key_file.as_deref().map(read_key).transpose()?;
-            let result = verify.run(&verify.bucket.open()?, key.as_ref()).await;
+            let bucket = Box::pin(verify.bucket.open(connection)).await?;
+            let result = verify.run(&bucket, key.as_ref()).await;
             let (mut report, damage) = result.map_err(|error| failure(&error))?;
             if !damage.keys.is_empty() {
                 if verify.report {
@@ -127,26 +107,6 @@ pub(crate) async fn run(
             report.warnings.extend(verify.quick.then(|| QUICK.to_owned()));
             Ok(report)
         }
-    }
-}
-
-impl BucketArguments {
-    fn open(&self) -> Result<Bucket> {
-        let usage = |error: StoreError| Error::Usage(error.to_string());
-        let settings = StoreSettings {
-            endpoint: self.endpoint.as_deref().map(|it| it.trim_end_matches('/').to_owned()),
-            region: self.region.clone(),
-            account: self.account.clone(),
-            ca_file: self.endpoint_ca.clone(),
-            credentials: match &self.credentials_dir {
-                Some(directory) => Credentials::Files(directory.clone()),
-                None if self.workload_identity => Credentials::WorkloadIdentity,
-                None => Credentials::None,
-            },
-            ..StoreSettings::new(self.url.parse().map_err(usage)?)
-        };
-        settings.check().map_err(usage)?;
-        Bucket::open(&CloudStores, &settings).map_err(usage)
     }
 }
 
@@ -369,6 +329,7 @@ fn failure(error: &ReadError) -> Error {
 #[cfg(test)]
 mod tests {
     use barnabas_backup_core::{DeletedTopic, GenerationSummary, PartitionBackup, TopicBackup};
+    use barnabas_objects::StoreError;
 
     use super::*;
     use crate::output::Format;

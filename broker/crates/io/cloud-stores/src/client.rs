@@ -109,9 +109,10 @@ impl Client {
             return Ok(Arc::clone(backend));
         }
         let credentials = credentials::read(&self.settings, |name| std::env::var(name).ok())?;
-        let authorities = match self.settings.ca_file.clone() {
-            Some(path) => certificates(&TrustStore::File { path, password: None })?,
-            None => Vec::new(),
+        let authorities = match (self.settings.ca_file.clone(), self.settings.ca_pem.clone()) {
+            (Some(path), _) => certificates(&TrustStore::File { path, password: None })?,
+            (None, Some(pem)) => certificates(&TrustStore::Inline(pem))?,
+            (None, None) => Vec::new(),
         };
         let unchanged = loaded
             .take()

@@ -18,7 +18,13 @@ pub(crate) fn read(
     let provider = settings.url.provider;
     let is_plaintext = settings.endpoint.as_ref().is_some_and(|it| it.starts_with("http://"));
     match &settings.credentials {
-        Credentials::Files(dir) => from_files(provider, dir),
+        Credentials::Files(dir) => {
+            from_entries(provider, &dir.display().to_string(), |name| file(dir, name))
+        }
+        Credentials::Secret(secret) => {
+            let source = format!("Secret {}", secret.name);
+            from_entries(provider, &source, |name| Ok(secret.values.get(name).cloned()))
+        }
         // S3 signs each request. The others send a bearer token with all of the identity's access.
         Credentials::WorkloadIdentity if is_plaintext && provider != Provider::S3 => {
             let cause = "workload identity would send its token unencrypted";
@@ -56,7 +62,20 @@ fn identity_variables(provider: Provider) -> &'static [&'static str] {
     }
 }
 
-fn from_files(provider: Provider, dir: &Path) -> Result<Options, StoreError> {
+/// `read` returns an entry of `source` by name. An empty entry counts as missing.
+fn from_entries(
+    provider: Provider,
+    source: &str,
+    read: impl Fn(&str) -> Result<Option<String>, StoreError>,
+) -> Result<Options, StoreError> {
+    let entry = |name: &'static str| -> Result<Option<(&'static str, String)>, StoreError> {
+        let text = read(name)?.unwrap_or_default().trim().to_owned();
+        if name != GOOGLE_KEY && !text.bytes().all(|it| (b' '..=b'~').contains(&it)) {
+            let cause = format!("cannot read {name} in {source}: expected one line of ASCII text");
+            return Err(StoreError::Invalid(cause));
+        }
+        Ok((!text.is_empty()).then_some((name, text)))
+    };
     let alternatives: &[&[&'static str]] = match provider {
         Provider::S3 => &[&["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]],
         Provider::Gcs => &[&[GOOGLE_KEY]],
@@ -64,37 +83,32 @@ fn from_files(provider: Provider, dir: &Path) -> Result<Options, StoreError> {
         Provider::Directory => &[],
     };
     for names in alternatives {
-        let files: Result<Option<Options>, _> = names.iter().map(|it| file(dir, it)).collect();
-        if let Some(mut options) = files? {
+        let found: Result<Option<Options>, _> = names.iter().map(|&name| entry(name)).collect();
+        if let Some(mut options) = found? {
             if provider == Provider::S3 {
-                options.extend(file(dir, "AWS_SESSION_TOKEN")?);
+                options.extend(entry("AWS_SESSION_TOKEN")?);
             }
             return Ok(options);
         }
     }
     let expected: Vec<String> = alternatives.iter().map(|names| names.join(" and ")).collect();
-    let (dir, expected) = (dir.display(), expected.join(" or "));
-    Err(StoreError::Invalid(format!("incomplete credentials in {dir}: provide {expected}")))
+    let expected = expected.join(" or ");
+    Err(StoreError::Invalid(format!("incomplete credentials in {source}: provide {expected}")))
 }
 
-/// An empty file counts as missing.
-fn file(dir: &Path, name: &'static str) -> Result<Option<(&'static str, String)>, StoreError> {
+fn file(dir: &Path, name: &str) -> Result<Option<String>, StoreError> {
     let path = dir.join(name);
-    let invalid = |cause| StoreError::Invalid(format!("cannot read {}: {cause}", path.display()));
-    let text = match std::fs::read_to_string(&path) {
-        Ok(text) => text.trim().to_owned(),
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(invalid(error.to_string())),
-    };
-    if name != GOOGLE_KEY && !text.bytes().all(|it| (b' '..=b'~').contains(&it)) {
-        return Err(invalid("expected one line of ASCII text".to_owned()));
+    match std::fs::read_to_string(&path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(StoreError::Invalid(format!("cannot read {}: {error}", path.display()))),
     }
-    Ok((!text.is_empty()).then_some((name, text)))
 }
 
 // These tests build no client, because one without keys would contact a metadata service.
 #[cfg(test)]
 mod tests {
+    use barnabas_objects::SecretEntries;
     use object_store::aws::AmazonS3ConfigKey;
     use object_store::azure::AzureConfigKey;
 
@@ -123,6 +137,16 @@ mod tests {
         write("AWS_SESSION_TOKEN", "token");
         let values: Vec<_> = files("s3://b").unwrap().into_iter().map(|it| it.1).collect();
         assert_eq!(values, ["id", "key", "token"]);
+    }
+
+    #[test]
+    fn reads_secret_like_files_and_never_prints_it() {
+        let values = [("AZURE_STORAGE_SAS_TOKEN".to_owned(), "hunter2\n".to_owned())].into();
+        let secret = Credentials::Secret(SecretEntries { name: "store".to_owned(), values });
+        assert!(!format!("{secret:?}").contains("hunter"));
+        assert_eq!(options("az://b", secret.clone()).unwrap()[0].1, "hunter2");
+        let error = options("s3://b", secret).unwrap_err().to_string();
+        assert!(error.contains("incomplete credentials in Secret store"), "{error}");
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub use error::StoreError;
 pub use memory::MemoryStore;
 pub use probe::probe;
 pub use requests::{Operation, PART_BYTES, RequestCounts};
-pub use settings::{BucketUrl, Credentials, Provider, StoreSettings};
+pub use settings::{BucketUrl, Credentials, Provider, SecretEntries, StoreSettings};
 pub use store::{
     Condition, MAX_READ_BYTES, Object, ObjectInfo, ObjectStore, PAGE_OBJECTS, Page, Reply, Stores,
     Upload, Version, check_read_size,

@@ -1,5 +1,6 @@
 //! Where a store is, and how to authenticate to it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -39,11 +40,28 @@ pub enum Credentials {
     None,
     /// The files in a directory, such as a mounted Secret.
     Files(PathBuf),
+    /// The entries of a Secret that is not mounted.
+    Secret(SecretEntries),
     /// The identity that the cloud gives to the pod or machine.
     WorkloadIdentity,
 }
 
-/// The settings of a store. They contain no secrets.
+/// Credentials by the names of their files. `Debug` omits the values.
+#[derive(Clone, PartialEq, Eq)]
+pub struct SecretEntries {
+    /// The name of the Secret.
+    pub name: String,
+    /// The values by key.
+    pub values: BTreeMap<String, String>,
+}
+
+impl fmt::Debug for SecretEntries {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SecretEntries").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// The settings of a store. Printing them reveals no secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreSettings {
     /// The bucket and prefix.
@@ -56,6 +74,8 @@ pub struct StoreSettings {
     pub account: Option<String>,
     /// PEM certificates to trust in addition to the public CAs.
     pub ca_file: Option<PathBuf>,
+    /// The certificates themselves, if there is no `ca_file`.
+    pub ca_pem: Option<String>,
     /// The source of credentials.
     pub credentials: Credentials,
     /// Whether uploads to S3 have a checksum header, as Object Lock requires.
@@ -76,6 +96,7 @@ impl StoreSettings {
             region: None,
             account: None,
             ca_file: None,
+            ca_pem: None,
             credentials: Credentials::None,
             sends_checksums: false,
             kms_key_id: None,

@@ -148,6 +148,7 @@ fn store(settings: &Settings, names: &StoreNames) -> Result<Option<StoreSettings
         region: text(settings, names.region)?.map(str::to_owned),
         account: text(settings, names.account)?.map(str::to_owned),
         ca_file: text(settings, names.ca_file)?.map(PathBuf::from),
+        ca_pem: None,
         credentials,
         sends_checksums: is_own && settings.boolean("barnabas.bucket.checksum.enable")?,
         kms_key_id: kms_key_id.map(str::to_owned),
