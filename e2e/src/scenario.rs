@@ -197,7 +197,6 @@ const QUEUE: &[Scenario] = &[
     },
     Scenario { name: "dynamic-config", isolation: Isolation::SHARED, run: dynamic_config::run },
     Scenario { name: "multi-tenancy", isolation: Isolation::SHARED, run: multi_tenancy::run },
-    Scenario { name: "gitops-example", isolation: Isolation::SHARED, run: gitops_example::run },
     Scenario { name: "volume-expansion", isolation: Isolation::SHARED, run: volume_expansion::run },
     Scenario {
         name: "encryption-in-transit",
@@ -301,6 +300,7 @@ const BUCKET: &[Scenario] = &[
         isolation: Isolation::ALONE,
         run: disaster_recovery::run,
     },
+    Scenario { name: "gitops-example", isolation: Isolation::ALONE, run: gitops_example::run },
     Scenario {
         name: "bucket-outage",
         isolation: Isolation::ALONE,

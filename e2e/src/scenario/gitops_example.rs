@@ -1,21 +1,27 @@
-//! Applies `examples/gitops` as its Argo CD Applications would, and checks the teams' isolation.
+//! Applies `examples/gitops` as its Argo CD Applications would. Checks the backups, the teams'
+//! isolation and the preview overlay.
 
 use std::fs;
 use std::path::Path;
 
+use barnabas_testkit::deployment::BROKER_IMAGE;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::seaweedfs::{ACCESS_KEY, SECRET_KEY};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
+use crate::scenario::store::{Store, url};
 use crate::scenario::user::User;
 
 /// The namespaces of the example's teams.
 const SHOP: &str = "shop";
 const BILLING: &str = "billing";
+const CLUSTER: &str = "kafkacluster/events";
 
 pub(super) fn run(platform: &Fixture<'_>) -> Result<()> {
+    let store = Store::start(platform)?;
     platform.in_sibling(SHOP, |shop| {
         platform.in_sibling(BILLING, |billing| {
             // The teams' topic prefixes change with their namespaces.
@@ -28,10 +34,35 @@ pub(super) fn run(platform: &Fixture<'_>) -> Result<()> {
             let repository = tempfile::tempdir()?;
             let example = barnabas_testkit::repository().join("examples/gitops");
             copy(&example, repository.path(), &rename)?;
+            configure(&repository.path().join("platform"), &store)?;
             sync(platform, repository.path())?;
-            check_isolation(shop, billing)
+            platform.await_object(CLUSTER, "has a backup with credentials", |it| {
+                it["status"]["tieredStorage"]["lastBackup"]["includesCredentials"] == true
+            })?;
+            check_isolation(shop, billing)?;
+            check_preview(shop, repository.path())
         })
     })
+}
+
+/// Sets the image, the bucket and the Secrets, as the example's README asks.
+fn configure(platform: &Path, store: &Store) -> Result<()> {
+    let file = platform.join("cluster.yaml");
+    let mut cluster = fs::read_to_string(&file)?;
+    for (old, new) in [
+        ("registry.example.com/barnabas/broker:VERSION", BROKER_IMAGE.to_owned()),
+        ("s3://example-kafka/events", url("events")),
+        ("region: eu-central-1", format!("endpoint: {}", store.proxy.endpoint())),
+        ("intervalSeconds: 300", "intervalSeconds: 20".to_owned()),
+    ] {
+        ensure!(cluster.contains(old), "the example lacks {old}");
+        cluster = cluster.replace(old, &new);
+    }
+    fs::write(file, cluster)?;
+    let entries = format!("AWS_ACCESS_KEY_ID={ACCESS_KEY}\nAWS_SECRET_ACCESS_KEY={SECRET_KEY}\n");
+    fs::write(platform.join("bucket.env"), entries)?;
+    fs::write(platform.join("backup.key"), "test".repeat(8))?;
+    Ok(())
 }
 
 /// Copies a directory, and applies `rename` to the names and contents of its files.
@@ -71,7 +102,7 @@ fn sync(platform: &Fixture<'_>, repository: &Path) -> Result<()> {
         resources.extend(names.map(|name| (namespace, name.to_owned())));
     }
     // A cluster needs the most time, and the other resources wait for it.
-    platform.await_ready("kafkacluster/events")?;
+    kubernetes.wait(&platform.namespace, CLUSTER, "Ready", 3 * READY_TIMEOUT)?;
     for (namespace, name) in &resources {
         kubernetes.wait(namespace, name, "Ready", READY_TIMEOUT)?;
     }
@@ -104,5 +135,25 @@ fn check_isolation(shop: &Fixture<'_>, billing: &Fixture<'_>) -> Result<()> {
     billing.kubectl(&["patch", "kafkauser", "invoicer", "--type=json", "-p", &patch])?;
     billing.await_rejected("kafkauser/invoicer", "AclPrefix")?;
     ensure!(invoicer.receive(&carts).is_err(), "another team can read {carts}");
+    Ok(())
+}
+
+/// A second preview in a namespace of the same name must not find the first one's records.
+fn check_preview(shop: &Fixture<'_>, repository: &Path) -> Result<()> {
+    for record in ["first\n", "second\n"] {
+        shop.in_sibling("preview", |preview| {
+            let overlay = repository.join("teams").join(&preview.namespace);
+            preview.kubernetes.kubectl(&["apply", "-k", &overlay.display().to_string()])?;
+            let carts = format!("{}.carts", preview.namespace);
+            preview.await_ready(&format!("kafkatopic/{carts}"))?;
+            preview
+                .await_ready(&format!("kafkaschema/{}.public.orders-value", preview.namespace))?;
+            let checkout = User::load(preview, "checkout")?;
+            checkout.send(&carts, record)?;
+            let received = checkout.receive(&carts)?;
+            ensure!(received == record, "{carts} has {received:?}");
+            Ok(())
+        })?;
+    }
     Ok(())
 }

@@ -4,3 +4,13 @@ resources:
 - namespaces.yaml
 - cluster.yaml
 - tenants.yaml
+components:
+- ../references
+# Never commit these two files unencrypted.
+secretGenerator:
+- name: bucket
+  namespace: kafka
+  envs: [bucket.env]
+- name: backup-key
+  namespace: kafka
+  files: [key=backup.key]

@@ -34,3 +34,20 @@ spec:
     sharedProducerByteRate: 5M
     sharedConsumerByteRate: 10M
     sharedRequestPercentage: 100
+---
+# Each preview namespace gets its own prefix and its own limits.
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {name: previews, namespace: kafka}
+spec:
+  clusterRef: {name: events}
+  # Anyone who can label a namespace can join the cluster this way.
+  namespaceSelector:
+    matchLabels: {example.com/kafka: preview}
+  topicPrefixes: ['{namespace}.']
+  limits:
+    partitions: 20
+    storedBytes: 1Gi
+    sharedProducerByteRate: 1M
+    sharedConsumerByteRate: 2M
+    sharedRequestPercentage: 50
