@@ -140,6 +140,9 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Top(command) => top::run(&arguments.connection, command, arguments.output).await,
         Command::Ui(ui) => Box::pin(ui::run(&arguments.connection, ui, arguments.output)).await,
         Command::Report(command) => report::run(&arguments.connection, command).await,
+        Command::Topic(TopicCommand::List(list)) if list.unmanaged => {
+            Box::pin(topic::unmanaged::run(&arguments.connection)).await
+        }
         Command::Topic(TopicCommand::Create(create)) if create.yaml => {
             create.manifests(arguments.connection.manifest_cluster()?)
         }

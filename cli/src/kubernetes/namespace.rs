@@ -150,11 +150,12 @@ impl Namespace {
 
     /// Lists all objects of a kind, without a limit.
     pub(crate) async fn list_unlimited(&self, kind: ApiKind) -> Result<Vec<DynamicObject>> {
-        let (api, all) = (self.api(kind), ListParams::default());
-        let response = Box::pin(api.list(&all)).await;
-        Ok(response
-            .map_err(|error| api_error(&format!("failed to list {}s", kind.name), &error))?
-            .items)
+        list_all(&self.api(kind), kind).await
+    }
+
+    /// Like [`Self::list_unlimited`], across all namespaces.
+    pub(crate) async fn list_everywhere(&self, kind: ApiKind) -> Result<Vec<DynamicObject>> {
+        list_all(&Api::all_with(self.client.clone(), &kind.resource()), kind).await
     }
 
     /// Lists the objects that refer to the KafkaCluster `cluster` in this namespace.
@@ -214,6 +215,14 @@ impl Namespace {
     pub(super) fn api(&self, kind: ApiKind) -> Api<DynamicObject> {
         Api::namespaced_with(self.client.clone(), &self.name, &kind.resource())
     }
+}
+
+async fn list_all(api: &Api<DynamicObject>, kind: ApiKind) -> Result<Vec<DynamicObject>> {
+    let all = ListParams::default();
+    let response = Box::pin(api.list(&all)).await;
+    Ok(response
+        .map_err(|error| api_error(&format!("failed to list {}s", kind.name), &error))?
+        .items)
 }
 
 async fn list_limited(

@@ -45,6 +45,9 @@ pub const REVOCATIONS_RESOURCE: i8 = 71;
 /// The read-only config resource type of a broker's connections. Named by the broker's id. Must be
 /// the only resource of its request.
 pub const CONNECTIONS_RESOURCE: i8 = 72;
+/// The type of the unnamed, read-only config resource with the sizes of the partitions that a
+/// broker leads. Must be the only resource of its request.
+pub const SIZES_RESOURCE: i8 = 74;
 
 /// Precedes a tenant's option in its definition, because release 0.5.0 cannot replay an unknown
 /// key. It has the form of a group of an OAuth provider that does not exist.

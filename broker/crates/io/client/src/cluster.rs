@@ -30,6 +30,7 @@ mod routing;
 mod sequences;
 mod serial;
 mod single_fetch;
+mod sizes;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -61,3 +62,4 @@ pub use partitioner::Partitioner;
 pub use produce::{Appended, Delivery, Failure, Produced, Producer};
 pub use retry::retry;
 pub use single_fetch::{FetchOptions, FetchedPartitions};
+pub use sizes::{LeaderSize, LeaderSizes, Size, TopicSizes};

@@ -12,7 +12,7 @@ use barnabas_metadata::config::{
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::reserved::{
-    BACKUP_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE,
+    BACKUP_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE, SIZES_RESOURCE,
 };
 use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
 use barnabas_net::{CompletedRequest, External};
@@ -26,7 +26,7 @@ use barnabas_wire::{EncodedList, ErrorCode, Message};
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
 use super::resource_id::ResourceId;
-use super::{connections, links, tenants};
+use super::{connections, links, sizes, tenants};
 use crate::access::Operation;
 use crate::api::call::{BadRequest, Call, Excess};
 use crate::api::resource_error::ResourceError;
@@ -84,6 +84,7 @@ async fn call_extension(
 ) -> Option<Result<Vec<DescribeConfigsResourceResult>, ResourceError>> {
     Some(match resource.resource_type {
         LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
+        SIZES_RESOURCE => Ok(Box::pin(sizes::describe(ctx, resource)).await),
         BACKUP_RESOURCE => backup_status(ctx),
         CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE => {
             Box::pin(connections::describe(ctx, resource)).await
