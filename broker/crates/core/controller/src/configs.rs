@@ -15,7 +15,8 @@ use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
 use barnabas_metadata::reserved::{
-    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+    BLOCKS_RESOURCE, REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE,
+    USER_OWNERS_RESOURCE,
 };
 use barnabas_metadata::{Release, durability};
 use barnabas_wire::ErrorCode;
@@ -63,6 +64,7 @@ impl Controller {
                 USER_OWNERS_RESOURCE => self.alter_user_owners(resource),
                 SIGN_OUTS_RESOURCE => self.sign_out(resource),
                 REVOCATIONS_RESOURCE => self.revoke(resource),
+                BLOCKS_RESOURCE => self.alter_blocks(resource),
                 _ => self.alter_incrementally(resource),
             };
             let result = result.and_then(|records| self.protect_copied_configs(records));

@@ -2,6 +2,7 @@
 //!
 //! No I/O, clocks or threads. The controller generates the records, and the quorum stores them.
 
+pub mod block;
 pub mod config;
 pub mod connections;
 pub mod durability;

@@ -45,6 +45,9 @@ pub const REVOCATIONS_RESOURCE: i8 = 71;
 /// The read-only config resource type of a broker's connections. Named by the broker's id. Must be
 /// the only resource of its request.
 pub const CONNECTIONS_RESOURCE: i8 = 72;
+/// The config resource type whose keys are users and whose values are their blocks. Named like
+/// [`REVOCATIONS_RESOURCE`].
+pub const BLOCKS_RESOURCE: i8 = 73;
 /// The type of the unnamed, read-only config resource with the sizes of the partitions that a
 /// broker leads. Must be the only resource of its request.
 pub const SIZES_RESOURCE: i8 = 74;
@@ -95,6 +98,8 @@ pub enum StoredEntry {
     SignOuts,
     /// A user's revocation, by user name.
     Revocation,
+    /// A user's block, by user name.
+    Block,
     /// State of cluster links.
     Link(LinkEntry),
 }
@@ -121,7 +126,7 @@ impl StoredEntry {
         }
         let links =
             [LinkEntry::Link, LinkEntry::Topic, LinkEntry::Cutovers, LinkEntry::ProducerIdFloor];
-        [Self::Tenant, Self::UserOwner, Self::SignOuts, Self::Revocation]
+        [Self::Tenant, Self::UserOwner, Self::SignOuts, Self::Revocation, Self::Block]
             .into_iter()
             .chain(links.map(Self::Link))
             .find_map(|kind| Some((kind, record.name.strip_prefix(kind.prefix())?)))
@@ -138,6 +143,7 @@ impl StoredEntry {
             Self::UserOwner => "barnabas.owner.",
             Self::SignOuts => "barnabas.signouts.",
             Self::Revocation => "barnabas.revocation.",
+            Self::Block => "barnabas.block.",
             Self::Link(LinkEntry::Link) => "barnabas.link.state.",
             Self::Link(LinkEntry::Topic) => "barnabas.link.topic.",
             Self::Link(LinkEntry::Cutovers) => "barnabas.link.cutovers.",

@@ -2,6 +2,10 @@
 
 use std::collections::HashMap;
 
+/// Names the meter that all clients of a capped user share. Usage from before the cap is in another
+/// meter, or it could mute the user for hours.
+const CAPPED_CLIENT_ID: &str = "(throttled)";
+
 /// The identity of a client. A missing name is empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Client<'a> {
@@ -35,6 +39,7 @@ pub struct Limits {
     users: HashMap<Box<str>, UserLimits>,
     default_user: UserLimits,
     client_ids: ClientIdLimits,
+    caps: HashMap<Box<str>, f64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -82,16 +87,34 @@ impl Limits {
         }
     }
 
+    /// Sets an upper bound for all clients of a user together, or with `None` removes it.
+    pub fn set_cap(&mut self, user: &str, cap: Option<f64>) {
+        match cap {
+            Some(cap) => self.caps.insert(user.into(), cap),
+            None => self.caps.remove(user),
+        };
+    }
+
     /// Whether no limits are set.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.users.is_empty() && self.default_user.is_empty() && self.client_ids.is_empty()
+        self.users.is_empty()
+            && self.default_user.is_empty()
+            && self.client_ids.is_empty()
+            && self.caps.is_empty()
     }
 
     /// Returns the client's most specific limit and the entity that shares it. A component that is
-    /// not part of the entity is empty.
+    /// not part of the entity is empty. A user's cap applies unless that limit is lower.
     #[must_use]
     pub fn find<'a>(&self, client: Client<'a>) -> Option<(Client<'a>, f64)> {
+        let found = self.most_specific(client);
+        let Some(cap) = self.caps.get(client.user) else { return found };
+        let limit = found.map_or(*cap, |(_, limit)| limit.min(*cap));
+        Some((Client { client_id: CAPPED_CLIENT_ID, ..client }, limit))
+    }
+
+    fn most_specific<'a>(&self, client: Client<'a>) -> Option<(Client<'a>, f64)> {
         let Client { user, client_id } = client;
         let find_in = |limits: &UserLimits| {
             let both = limits.client_ids.get(client_id).map(|limit| (client, limit));
@@ -203,5 +226,22 @@ mod tests {
         assert_eq!(limits.find(nameless), None);
         limits.set(Entity { user: Some(Name::Default), client_id: None }, 3.0);
         assert_eq!(limits.find(nameless), Some((nameless, 3.0)));
+    }
+
+    #[test]
+    fn cap_lowers_every_limit_of_its_user_and_raises_none() {
+        let mut limits = Limits::default();
+        let capped = Client { client_id: CAPPED_CLIENT_ID, ..ANN };
+        limits.set_cap("ann", Some(5.0));
+        assert!(!limits.is_empty());
+        assert_eq!(limits.find(Client { client_id: "other", ..ANN }), Some((capped, 5.0)));
+        assert_eq!(limits.find(Client { user: "bob", ..ANN }), None);
+        let own = Entity { user: Some(Name::Exact("ann")), client_id: Some(Name::Exact("app")) };
+        for (limit, expected) in [(2.0, 2.0), (9.0, 5.0)] {
+            limits.set(own, limit);
+            assert_eq!(limits.find(ANN), Some((capped, expected)));
+        }
+        limits.set_cap("ann", None);
+        assert_eq!(limits.find(ANN), Some((ANN, 9.0)));
     }
 }

@@ -5,7 +5,7 @@ mod login;
 mod sample;
 mod viewer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -46,8 +46,12 @@ pub(crate) struct Registration {
 }
 
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the credential is revoked: use the user's new one")]
-pub(crate) struct Revoked;
+pub(crate) enum Revoked {
+    #[error("the credential is revoked: use the user's new one")]
+    Credential,
+    #[error("the user is blocked: ask the cluster's administrator")]
+    Blocked,
+}
 
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("too many measurements of traffic are running: retry when one has ended")]
@@ -63,6 +67,10 @@ impl Logins {
         wall_ms: i64,
     ) -> Result<Registration, Revoked> {
         let (login, mut state) = (Arc::new(login), self.0.lock().unpoisoned());
+        if login.requester.iter().chain([&login.user]).any(|it| state.revocations.is_locked_out(it))
+        {
+            return Err(Revoked::Blocked);
+        }
         let is_revoked = match (before, &login.connection.certificate) {
             (Some(before), _) => login
                 .requester
@@ -74,7 +82,7 @@ impl Logins {
         };
         // The handshake may have been long before the authentication.
         if is_revoked || login.is_rejected_by_crl() {
-            return Err(Revoked);
+            return Err(Revoked::Credential);
         }
         let id = state.next_id;
         state.next_id += 1;
@@ -83,8 +91,8 @@ impl Logins {
         Ok(Registration { logins: Arc::clone(self), id, login })
     }
 
-    /// Closes the connections of the users that `revocations` revoke anew. Returns each such user
-    /// that had any, with their count.
+    /// Closes the connections of the users that `revocations` revoke or lock out anew. Returns
+    /// each such user that had any, with their count.
     pub(crate) fn apply(&self, revocations: &RevocationsImage) -> Vec<(String, usize)> {
         let mut state = self.0.lock().unpoisoned();
         let earlier = std::mem::replace(&mut state.revocations, revocations.clone());
@@ -93,11 +101,14 @@ impl Logins {
         };
         let changed = revocations.changed_since(&earlier);
         let raised = changed.filter(|user| numbers(revocations, user) != numbers(&earlier, user));
+        let blocked = revocations.blocks_changed_since(&earlier);
+        let ended: BTreeSet<&str> =
+            raised.chain(blocked.filter(|user| revocations.is_locked_out(user))).collect();
         let close = |user: &str| {
             let closed = state.of(user).map(|login| login.connection.closer.close()).count();
             (closed > 0).then(|| (user.to_owned(), closed))
         };
-        raised.filter_map(close).collect()
+        ended.into_iter().filter_map(close).collect()
     }
 
     /// Whether a login of `user` matches. A closed one stays until its requests have stopped.

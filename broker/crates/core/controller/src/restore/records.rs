@@ -44,6 +44,7 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
             Some((StoredEntry::Revocation, user)) => {
                 backup.revocations.number(user) > state.revocations.number(user)
             }
+            Some((StoredEntry::Block, user)) => state.revocations.block(user).is_none(),
             Some((StoredEntry::Link(_), _)) => false,
             None if config.name == EXTENSIONS_FEATURE => {
                 backup.extensions_level() > state.extensions_level()

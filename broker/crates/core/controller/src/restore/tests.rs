@@ -1,4 +1,5 @@
-use barnabas_metadata::image::{ConfigResource, NO_LEADER};
+use barnabas_metadata::block::Block;
+use barnabas_metadata::image::{ConfigResource, NO_LEADER, RevocationsImage};
 use barnabas_metadata::level_record;
 use barnabas_metadata::link::{CutoverKind, DesiredState, LinkStep, TopicAccess, TopicStep};
 use barnabas_metadata::record::{
@@ -364,6 +365,16 @@ fn restores_level_tenants_and_owners_before_acls() {
     let state = cluster.controller.state();
     assert_eq!(state.topics.by_name("t").unwrap().partitions.len(), 2);
     assert!(!state.owners_of(std::iter::once("app"))["app"].is_stale);
+}
+
+#[test]
+fn restores_blocks() {
+    let (mut cluster, saved) = (with_source(Cluster::new(2)), backup(2));
+    let mut all = saved.image.records();
+    all.push(RevocationsImage::block_record("app", Some(&Block::Login)));
+    let image = Image::from_records(&all, Default::default()).unwrap();
+    restore_all(&mut cluster, RestoredCluster { image, ..saved });
+    assert!(cluster.controller.state().revocations.is_locked_out("app"));
 }
 
 #[test]

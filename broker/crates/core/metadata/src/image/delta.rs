@@ -34,7 +34,7 @@ pub struct ImageChanges {
     pub features: bool,
     /// Whether an access control entry changed.
     pub acls: bool,
-    /// Whether a client quota changed.
+    /// Whether a client quota or a user's block changed.
     pub quotas: bool,
     /// Whether a tenant changed.
     pub tenants: bool,
@@ -138,6 +138,11 @@ impl Delta {
             Some((StoredEntry::Revocation, user)) => {
                 let replayed = self.image.revocations.replay(user, value);
                 replayed.ok_or_else(|| invalid("not a revocation".into()))?;
+            }
+            Some((StoredEntry::Block, user)) => {
+                self.changes.quotas = true;
+                let replayed = self.image.revocations.replay_block(user, value);
+                replayed.ok_or_else(|| invalid("not a block".into()))?;
             }
             Some((StoredEntry::Link(entry), name)) => {
                 let changed = self.image.links.replay(entry, name, value, &self.image.topics);
@@ -280,7 +285,8 @@ impl ImageChanges {
                 .collect(),
             features: before.features != after.features,
             acls: before.acls != after.acls,
-            quotas: before.quotas != after.quotas,
+            quotas: before.quotas != after.quotas
+                || after.revocations.blocks_changed_since(&before.revocations).next().is_some(),
             tenants: !before.tenants.is_same(&after.tenants) && before.tenants != after.tenants,
         }
     }

@@ -1,8 +1,9 @@
-//! The stored [`Revocation`] of each user that has had one.
+//! The stored [`Revocation`] and [`Block`] of each user that has one.
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
+use crate::block::Block;
 use crate::record::MetadataRecord;
 use crate::reserved::StoredEntry;
 use crate::revocation::{Revocation, certificate_number};
@@ -10,10 +11,11 @@ use crate::revocation::{Revocation, certificate_number};
 /// The least time for which an entry is kept.
 const KEPT_MS: i64 = 24 * 3_600_000;
 
-/// Revocations by user name.
+/// Revocations and blocks by user name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RevocationsImage {
     users: OrdMap<String, Stored>,
+    blocks: OrdMap<String, Block>,
 }
 
 /// Stored as `RAISED_MS REVOCATION`.
@@ -98,6 +100,53 @@ impl RevocationsImage {
         StoredEntry::Revocation.record(user, None)
     }
 
+    /// A user's block.
+    #[must_use]
+    pub fn block(&self, user: &str) -> Option<&Block> {
+        self.blocks.get(user)
+    }
+
+    /// Whether a block keeps the user from authenticating.
+    #[must_use]
+    pub fn is_locked_out(&self, user: &str) -> bool {
+        self.block(user) == Some(&Block::Login)
+    }
+
+    /// The number of users with a block.
+    #[must_use]
+    pub fn block_count(&self) -> usize {
+        self.blocks.len()
+    }
+
+    /// All blocks, in the order of their users.
+    pub fn blocks(&self) -> impl Iterator<Item = (&str, &Block)> {
+        self.blocks.iter().map(|(user, block)| (user.as_str(), block))
+    }
+
+    /// The users whose block is new, changed or lifted since `earlier`. Skips what the two share.
+    pub fn blocks_changed_since<'a>(&'a self, earlier: &'a Self) -> impl Iterator<Item = &'a str> {
+        earlier.blocks.diff(&self.blocks).map(|item| match item {
+            DiffItem::Add(user, _)
+            | DiffItem::Update { new: (user, _), .. }
+            | DiffItem::Remove(user, _) => user.as_str(),
+        })
+    }
+
+    /// The record that sets a user's block, or with `None` lifts it.
+    #[must_use]
+    pub fn block_record(user: &str, block: Option<&Block>) -> MetadataRecord {
+        StoredEntry::Block.record(user, block.map(Block::to_string))
+    }
+
+    /// Returns `None` if the value is malformed.
+    pub(super) fn replay_block(&mut self, user: &str, value: Option<&str>) -> Option<()> {
+        match value {
+            Some(value) => self.blocks.insert(user.to_owned(), Block::parse(value)?),
+            None => self.blocks.remove(user),
+        };
+        Some(())
+    }
+
     /// Returns `None` if the value is malformed.
     pub(super) fn replay(&mut self, user: &str, value: Option<&str>) -> Option<()> {
         match value {
@@ -109,6 +158,7 @@ impl RevocationsImage {
 
     pub(super) fn write(&self, records: &mut Vec<MetadataRecord>) {
         records.extend(self.users.iter().map(|(user, stored)| stored.record(user)));
+        records.extend(self.blocks().map(|(user, block)| Self::block_record(user, Some(block))));
     }
 }
 

@@ -1,12 +1,13 @@
-//! Connections and revocations, which each broker reports for itself.
+//! Connections, revocations and blocks, which each broker reports for itself.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use barnabas_metadata::block::Block;
 use barnabas_metadata::connections::{
     ClientTraffic, ConnectionList, ConnectionsQuery, TrafficOrder,
 };
-use barnabas_metadata::reserved::{CONNECTIONS_RESOURCE, REVOCATIONS_RESOURCE};
+use barnabas_metadata::reserved::{BLOCKS_RESOURCE, CONNECTIONS_RESOURCE, REVOCATIONS_RESOURCE};
 use barnabas_metadata::revocation::Revocation;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::{DescribeClusterRequest, DescribeConfigsRequest};
@@ -57,6 +58,37 @@ impl Client {
             let invalid = || ClientError::InvalidResponse("invalid revocation".to_owned());
             let revocation = entry.value.as_deref().and_then(Revocation::parse);
             Ok((entry.name, revocation.ok_or_else(invalid)?))
+        };
+        let parse_all = |entries: Vec<_>| entries.into_iter().map(parse).collect();
+        Ok(results.into_iter().map(|(id, entries)| (id, entries.and_then(parse_all))).collect())
+    }
+
+    /// Sets a user's block, or with `None` lifts it. Fails like [`Self::store_revocations`].
+    pub async fn store_block(
+        &self,
+        user: &str,
+        block: Option<&Block>,
+        validate_only: bool,
+    ) -> Result<()> {
+        let config = config_operation(user, block.map(Block::to_string).as_deref());
+        let mut request = alter_request(BLOCKS_RESOURCE, vec![(String::new(), vec![config])]);
+        request.validate_only = validate_only;
+        let result = self.admin(request).await?.responses.pop().ok_or_else(no_result)?;
+        check("blocks", result.error_code, result.error_message)
+    }
+
+    /// The blocks of all users, or of one, that each broker has. A block is `None` while requests
+    /// of the user are still running on that broker.
+    pub async fn blocks(
+        &self,
+        user: Option<&str>,
+    ) -> Result<PerBroker<BTreeMap<String, Option<Block>>>> {
+        let keys = user.map(|it| vec![it.to_owned()]);
+        let results = self.ask_brokers(BLOCKS_RESOURCE, keys.as_deref(), Duration::ZERO).await?;
+        let parse = |entry: DescribeConfigsResourceResult| {
+            let invalid = || ClientError::InvalidResponse("invalid block".to_owned());
+            let block = entry.value.map(|it| Block::parse(&it).ok_or_else(invalid));
+            block.transpose().map(|block| (entry.name, block))
         };
         let parse_all = |entries: Vec<_>| entries.into_iter().map(parse).collect();
         Ok(results.into_iter().map(|(id, entries)| (id, entries.and_then(parse_all))).collect())

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_metadata::image::{QuotaEntity, QuotasImage};
+use barnabas_metadata::image::{QuotaEntity, QuotasImage, RevocationsImage};
 use barnabas_metadata::tenant::Limit;
 use barnabas_metadata::{Image, LiveConfig, quota};
 use barnabas_metrics::QuotaUses;
@@ -26,8 +26,8 @@ pub struct ClientQuotas {
     fetched: Metered<SharedRate>,
     busy: Metered<SharedRate>,
     mutated: Metered<TokenBucket>,
-    /// The quotas that the limits above are from.
-    applied: Mutex<QuotasImage>,
+    /// The quotas and the throttles that the limits above are from.
+    applied: Mutex<(QuotasImage, RevocationsImage)>,
     pub(crate) tenants: Arc<TenantAccounts>,
 }
 
@@ -143,8 +143,8 @@ impl Quotas for ClientQuotas {
     }
 
     fn apply(&self, image: &Image) {
-        let mut applied = self.applied.lock().unpoisoned();
-        for changed in image.quotas.changed_since(&applied) {
+        let (applied, blocks) = &mut *self.applied.lock().unpoisoned();
+        for changed in image.quotas.changed_since(applied) {
             let (user, client_id) = (part(changed, quota::USER), part(changed, quota::CLIENT_ID));
             let (entity, quotas) = (Entity { user, client_id }, image.quotas.get(changed));
             let limit = |key: &str| quotas?.get(key).copied();
@@ -153,7 +153,14 @@ impl Quotas for ClientQuotas {
             self.busy.set_limit(entity, limit(quota::REQUEST_PERCENTAGE));
             self.mutated.set_limit(entity, limit(quota::CONTROLLER_MUTATION_RATE));
         }
+        for user in image.revocations.blocks_changed_since(blocks) {
+            let cap = |key: &str| Some(image.revocations.block(user)?.cap(key)? as f64);
+            self.produced.set_cap(user, cap(quota::PRODUCER_BYTE_RATE));
+            self.fetched.set_cap(user, cap(quota::CONSUMER_BYTE_RATE));
+            self.busy.set_cap(user, cap(quota::REQUEST_PERCENTAGE));
+        }
         applied.clone_from(&image.quotas);
+        blocks.clone_from(&image.revocations);
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_metrics::QuotaUse;
-use barnabas_quotas::{Client, Entity, Meter, Meters, NamedRate, Window, busiest};
+use barnabas_quotas::{Client, Entity, Limits, Meter, Meters, NamedRate, Window, busiest};
 use barnabas_runtime::Unpoisoned;
 
 /// Maximum clients with individual metrics, per quota. The rest are aggregated.
@@ -54,12 +54,21 @@ impl<M: Meter> Metered<M> {
 
     /// Sets an entity's limit, or with `None` removes it.
     pub(super) fn set_limit(&self, entity: Entity<'_>, limit: Option<f64>) {
-        let MeterTable { meters, changes } = &mut *self.table.lock().unpoisoned();
-        let limits = meters.limits_mut();
-        match limit {
+        self.change_limits(|limits| match limit {
             Some(limit) => limits.set(entity, limit),
             None => limits.remove(entity),
-        }
+        });
+    }
+
+    /// See [`Limits::set_cap`].
+    pub(super) fn set_cap(&self, user: &str, cap: Option<f64>) {
+        self.change_limits(|limits| limits.set_cap(user, cap));
+    }
+
+    fn change_limits(&self, change: impl FnOnce(&mut Limits)) {
+        let MeterTable { meters, changes } = &mut *self.table.lock().unpoisoned();
+        let limits = meters.limits_mut();
+        change(limits);
         *changes += 1;
         self.version.store(if limits.is_empty() { 0 } else { *changes }, Ordering::Release);
     }

@@ -5,7 +5,8 @@ use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
 use barnabas_metadata::link::LinkRequest;
 use barnabas_metadata::reserved::{
-    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+    BLOCKS_RESOURCE, REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE,
+    USER_OWNERS_RESOURCE,
 };
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
@@ -142,6 +143,7 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
         None if resource_type == USER_OWNERS_RESOURCE => "UserOwners".to_owned(),
         None if resource_type == SIGN_OUTS_RESOURCE => "ConsoleSignOuts".to_owned(),
         None if resource_type == REVOCATIONS_RESOURCE => "Revocations".to_owned(),
+        None if resource_type == BLOCKS_RESOURCE => "Blocks".to_owned(),
         None => resource_type.to_string(),
     };
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))

@@ -2,7 +2,8 @@
 
 use barnabas_metadata::image::ConfigResourceType;
 use barnabas_metadata::reserved::{
-    REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE, USER_OWNERS_RESOURCE,
+    BLOCKS_RESOURCE, REVOCATIONS_RESOURCE, SIGN_OUTS_RESOURCE, TENANT_RESOURCE,
+    USER_OWNERS_RESOURCE,
 };
 use barnabas_wire::ErrorCode;
 
@@ -48,7 +49,9 @@ fn split_allowed<R>(
     for resource in resources {
         let operation = match id(&resource).resource_type {
             // The permission that also changes ACLs and credentials.
-            TENANT_RESOURCE | USER_OWNERS_RESOURCE | REVOCATIONS_RESOURCE => Operation::Alter,
+            TENANT_RESOURCE | USER_OWNERS_RESOURCE | REVOCATIONS_RESOURCE | BLOCKS_RESOURCE => {
+                Operation::Alter
+            }
             SIGN_OUTS_RESOURCE => Operation::ClusterAction,
             _ => Operation::AlterConfigs,
         };

@@ -12,7 +12,8 @@ use barnabas_metadata::config::{
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::reserved::{
-    BACKUP_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE, SIZES_RESOURCE,
+    BACKUP_RESOURCE, BLOCKS_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE,
+    SIZES_RESOURCE,
 };
 use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
 use barnabas_net::{CompletedRequest, External};
@@ -86,7 +87,7 @@ async fn call_extension(
         LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
         SIZES_RESOURCE => Ok(Box::pin(sizes::describe(ctx, resource)).await),
         BACKUP_RESOURCE => backup_status(ctx),
-        CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE => {
+        CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE | BLOCKS_RESOURCE => {
             Box::pin(connections::describe(ctx, resource)).await
         }
         _ => return None,

@@ -1,14 +1,17 @@
-//! Revocations, and what a broker reports about its connections.
+//! Revocations, blocks, and what a broker reports about its connections.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::cluster::link_wire;
+use barnabas_metadata::LiveConfig;
+use barnabas_metadata::block::Block;
 use barnabas_metadata::connections::{
     ClientTraffic, ConnectionList, ConnectionsQuery, Credential, TrafficOrder,
 };
+use barnabas_metadata::image::RevocationsImage;
 use barnabas_metadata::record::{MetadataRecord, RemoveUserScramCredentialRecord};
-use barnabas_metadata::reserved::{CONNECTIONS_RESOURCE, REVOCATIONS_RESOURCE};
+use barnabas_metadata::reserved::{BLOCKS_RESOURCE, CONNECTIONS_RESOURCE, REVOCATIONS_RESOURCE};
 use barnabas_metadata::revocation::{Revocation, serial_number};
 use barnabas_metadata::tenant::Tenant;
 use barnabas_net::{BadRequest, Closer, ConnectionContext, ListenerRole};
@@ -172,6 +175,55 @@ async fn rejects_revocation_of_node_and_request_for_other_broker() {
     }
     let result = describe(&admin, REVOCATIONS_RESOURCE, NODE + 1, "app".to_owned()).await;
     assert_eq!(result.error_code, ErrorCode::INVALID_CONFIG);
+}
+
+async fn block(broker: &Broker, user: &str, text: Option<&str>) {
+    let block = text.and_then(Block::parse);
+    broker.commit(&[RevocationsImage::block_record(user, block.as_ref())]).await;
+}
+
+#[tokio::test]
+async fn block_closes_and_rejects_logins_until_lifted() {
+    let broker = SaslFixture::new("").await.broker;
+    let log_in = async || {
+        let (client, closer) = open(&broker, context("ANONYMOUS", "CLIENTS")).unwrap();
+        let outcome = client.authenticate(SCRAM, "alice", "pencil").await;
+        outcome.ok().map(|_| (client, closer))
+    };
+    let admin = broker.local("PLAINTEXT", ListenerRole::Broker);
+    let confirmed = async || {
+        describe(&admin, BLOCKS_RESOURCE, "", "alice".to_owned()).await.configs.remove(0).value
+    };
+    let (client, closer) = log_in().await.unwrap();
+    block(&broker, "alice", Some("producer_byte_rate=1")).await;
+    assert!(!closer.is_closed() && log_in().await.is_some());
+
+    block(&broker, "alice", Some("login")).await;
+    assert!(closer.is_closed() && confirmed().await.is_none());
+    drop(client);
+    assert_eq!(confirmed().await.as_deref(), Some("login"));
+    assert!(log_in().await.is_none() && open(&broker, context("alice", "PLAINTEXT")).is_err());
+
+    block(&broker, "alice", None).await;
+    assert!(log_in().await.is_some());
+}
+
+#[tokio::test]
+async fn rejects_block_of_nodes_super_users_and_caller() {
+    let broker = broker::start(|node| {
+        let mut file = (**node.cluster.static_config.file()).clone();
+        file.insert("super.users".to_owned(), "User:absent-operator".to_owned());
+        node.cluster.static_config = LiveConfig::new(Arc::new(file));
+    });
+    let broker = broker.await;
+    let _node = open(&broker, ConnectionContext { is_internal: true, ..context("node", "X") });
+    let admin = client(&broker, "admin");
+    for user in ["node", "absent-operator", "ANONYMOUS", "admin", "app"] {
+        let request = requests::set_config(BLOCKS_RESOURCE, "", user, "login");
+        let message = admin.call(1, &request).await.responses.remove(0).error_message;
+        let is_rejected = message.is_some_and(|it| it.starts_with("cannot change the block"));
+        assert_eq!(is_rejected, user != "app", "{user}");
+    }
 }
 
 #[tokio::test]
