@@ -8,6 +8,7 @@ pub(crate) mod extensions;
 pub(crate) mod groups;
 pub(crate) mod health;
 pub(crate) mod lag;
+pub(crate) mod managed;
 pub(crate) mod quotas;
 pub(crate) mod rates;
 pub(crate) mod reassignment;

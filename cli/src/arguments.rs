@@ -5,6 +5,7 @@ pub(crate) mod tips;
 
 use clap::{Parser, Subcommand, ValueEnum};
 
+use crate::admin::managed::Edit;
 use crate::commands::acl::AclCommand;
 use crate::commands::adopt::Adopt;
 use crate::commands::backup::BackupCommand;
@@ -51,6 +52,9 @@ pub(crate) struct Arguments {
     /// Output format.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "FORMAT")]
     pub output: Format,
+    /// Make a change even if the operator will revert it.
+    #[arg(long, global = true)]
+    pub force: bool,
     // Must be last: later fields would inherit its help heading.
     #[command(flatten)]
     pub connection: ConnectionArguments,
@@ -98,7 +102,7 @@ pub(crate) enum Command {
     /// Manage ACLs.
     #[command(subcommand)]
     Acl(AclCommand),
-    /// Manage SCRAM users.
+    /// Manage SCRAM users, and block or throttle any user.
     #[command(subcommand)]
     User(UserCommand),
     /// Show the clients that are connected to a Barnabas cluster.
@@ -180,6 +184,24 @@ pub(crate) enum Command {
     },
 }
 
+impl Command {
+    /// The command's changes to what a resource can manage.
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        match self {
+            Self::Topic(it) => it.edits(),
+            Self::Partition(it) => Vec::from_iter(it.edit()),
+            Self::Schema(it) => Vec::from_iter(it.edit()),
+            Self::Config(it) => Vec::from_iter(it.edit()),
+            Self::Acl(it) => it.edits(),
+            Self::User(it) => it.edits(),
+            Self::Quota(it) => Vec::from_iter(it.edit()),
+            Self::Tenant(it) => it.edits(),
+            Self::Link(it) => Vec::from_iter(it.edit()),
+            _ => Vec::new(),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Shell {
     /// `source <(barnabas completion bash)`
@@ -203,6 +225,44 @@ mod tests {
             let words = line.split(' ').take_while(|word| !["<", ">"].contains(word));
             let parsed = Arguments::try_parse_from(words.map(|word| word.trim_matches('\'')));
             assert_eq!(parsed.err().map(|error| error.to_string()), None, "{line}");
+        }
+    }
+
+    #[test]
+    fn writes_declare_their_edits() {
+        let count = |line: &str| {
+            let words = ["barnabas"].into_iter().chain(line.split(' '));
+            Arguments::try_parse_from(words).unwrap().command.edits().len()
+        };
+        for line in [
+            "topic alter t --set a=b",
+            "topic alter t --replicas 2",
+            "topic delete t",
+            "partition move t -p 0 --to 1 --change-replication-factor",
+            "config alter group g --unset a",
+            "acl create a --on cluster --operation alter --deny",
+            "acl delete a --all",
+            "user password a",
+            "user delete a",
+            "quota set user:a --quota a=1",
+            "quota delete default-user",
+            "schema delete s",
+            "schema config s --unset",
+            "tenant delete t",
+            "link pause l",
+            "link promote l --force",
+        ] {
+            assert_eq!(count(line), 1, "{line}");
+        }
+        for line in [
+            "user create a --yaml",
+            "user block a",
+            "schema config s",
+            "schema mode s --set import --force",
+            "link promote l --dry-run",
+            "link failover l",
+        ] {
+            assert_eq!(count(line), 0, "{line}");
         }
     }
 

@@ -143,6 +143,11 @@ impl ConnectionArguments {
         Ok(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap })
     }
 
+    /// Whether `--registry` or its variable selects the registry.
+    pub(crate) fn has_registry_url(&self) -> bool {
+        self.effective().registry.is_some()
+    }
+
     /// Replaces `--registry`.
     pub(crate) fn with_registry(self, registry: Option<String>) -> Self {
         Self { registry, ..self }

@@ -69,7 +69,7 @@ pub fn main() -> ExitCode {
     let code = match Arguments::try_parse_from(&words) {
         Ok(arguments) => {
             let finish = |report: Report| report.with_undo_note(&arguments.connection.invocation());
-            run(execute(&arguments).map_ok(finish).boxed_local(), arguments.output)
+            run(check_and_execute(&arguments).map_ok(finish).boxed_local(), arguments.output)
         }
         Err(error) => {
             match tips::for_unknown_option(&error) {
@@ -127,8 +127,15 @@ fn is_broken_pipe(error: &Error) -> bool {
     matches!(error, Error::Write(error) if error.kind() == ErrorKind::BrokenPipe)
 }
 
-async fn execute(arguments: &Arguments) -> Result<Report> {
+async fn check_and_execute(arguments: &Arguments) -> Result<Report> {
     arguments.connection.check()?;
+    if !arguments.force {
+        Box::pin(admin::managed::check(&arguments.connection, arguments.command.edits())).await?;
+    }
+    Box::pin(execute(arguments)).await
+}
+
+async fn execute(arguments: &Arguments) -> Result<Report> {
     let cluster = async || arguments.connection.cluster().await;
     let registry_if = async |is_needed: bool| {
         if is_needed { arguments.connection.registry().await.map(Some) } else { Ok(None) }
@@ -146,6 +153,8 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Topic(TopicCommand::Create(create)) if create.yaml => {
             create.manifests(arguments.connection.manifest_cluster()?)
         }
+        Command::Topic(TopicCommand::Pause(it)) => it.run(&arguments.connection, true).await,
+        Command::Topic(TopicCommand::Resume(it)) => it.run(&arguments.connection, false).await,
         Command::Topic(command) => topic::run(&cluster().await?, command).await,
         Command::Partition(command) => {
             Box::pin(partition::run(&cluster().await?, command, arguments.output)).await
@@ -171,20 +180,16 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Transaction(it) => Box::pin(transaction::run(&cluster().await?, it)).await,
         Command::Config(command) => config::run(&cluster().await?, command).await,
         Command::Acl(command) => acl::run(&cluster().await?, command).await,
-        Command::User(command) => user::run(&arguments.connection, command).await,
+        Command::User(it) => user::run(&arguments.connection, it, arguments.force).await,
         Command::Connection(it) => connections::run(&cluster().await?, it, arguments.output).await,
         Command::Bench(it) => bench::run(&arguments.connection.connector().await?, it).await,
-        Command::Forward(command) => {
-            forward::run(arguments.connection.connector().await?, command).await
-        }
+        Command::Forward(it) => forward::run(arguments.connection.connector().await?, it).await,
         Command::Connector(it) => Box::pin(connector::run(&arguments.connection, it)).await,
         Command::Mirror(command) => Box::pin(mirror::run(&arguments.connection, command)).await,
         Command::Why(command) => Box::pin(why::run(&arguments.connection, command)).await,
         Command::Restart(command) => Box::pin(nodes::restart(&arguments.connection, command)).await,
         Command::Drain(command) => Box::pin(nodes::drain(&arguments.connection, *command)).await,
-        Command::Uncordon(command) => {
-            Box::pin(nodes::uncordon(&arguments.connection, *command)).await
-        }
+        Command::Uncordon(it) => Box::pin(nodes::uncordon(&arguments.connection, *it)).await,
         Command::Plan(command) => Box::pin(plan::run(&arguments.connection, command)).await,
         Command::Approve(command) => Box::pin(plan::approve(&arguments.connection, command)).await,
         Command::ImportKafka(it) => {

@@ -4,6 +4,7 @@ use clap::{ArgGroup, Args, Subcommand};
 
 use crate::admin::acls::pattern::{self, MATCH, Pattern};
 use crate::admin::acls::{Acl, Filter, create, delete, list, principal, principal_note};
+use crate::admin::managed::Edit;
 use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::output::Report;
@@ -93,16 +94,8 @@ pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Repor
             Ok(list(&Filter { principal, on, ..Filter::default() }.find(cluster).await?))
         }
         AclCommand::Create { rule, deny } => {
-            let acl = |operation: &i8| Acl {
-                principal: principal(&rule.principal),
-                on: rule.on.literal_if(rule.literal),
-                operation: *operation,
-                host: rule.host.clone(),
-                is_deny: *deny,
-            };
-            let acls: Vec<Acl> = rule.operation.iter().map(acl).collect();
-            let done = if *deny { "forbidden" } else { "allowed" };
-            let mut report = create(cluster, &acls, done, rule.dry_run).await?;
+            let done = if *deny { "created (deny)" } else { "allowed" };
+            let mut report = create(cluster, &rule.acls(*deny), done, rule.dry_run).await?;
             report.warnings.extend(principal_note(&principal(&rule.principal), *deny));
             Ok(report)
         }
@@ -111,6 +104,31 @@ pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Repor
             report.warnings.extend(it.kept_denials(cluster).await);
             Ok(report)
         }
+    }
+}
+
+impl AclCommand {
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        match self {
+            Self::List { .. } => Vec::new(),
+            Self::Create { rule, deny } => {
+                rule.acls(*deny).into_iter().map(Edit::AclCreation).collect()
+            }
+            Self::Delete(it) => it.filters().into_iter().map(Edit::AclDeletion).collect(),
+        }
+    }
+}
+
+impl AclArguments {
+    fn acls(&self, is_deny: bool) -> Vec<Acl> {
+        let acl = |operation: &i8| Acl {
+            principal: principal(&self.principal),
+            on: self.on.literal_if(self.literal),
+            operation: *operation,
+            host: self.host.clone(),
+            is_deny,
+        };
+        self.operation.iter().map(acl).collect()
     }
 }
 

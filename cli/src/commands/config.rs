@@ -4,6 +4,7 @@ use barnabas_crds::cluster::SHARE_VERSION;
 use clap::{Args, Subcommand};
 
 use crate::admin::configs::{alter, describe};
+use crate::admin::managed::Edit;
 use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind};
 use crate::error::{Error, Result};
 use crate::input::assignment;
@@ -50,6 +51,14 @@ pub(crate) struct ResourceArguments {
 impl ResourceArguments {
     fn resource(&self) -> Resource {
         Resource { kind: self.kind, name: self.name.clone() }
+    }
+}
+
+impl ConfigCommand {
+    pub(crate) fn edit(&self) -> Option<Edit> {
+        let Self::Alter { resource, set, unset, .. } = self else { return None };
+        let change = ConfigChange { set: set.clone(), unset: unset.clone() };
+        Some(Edit::Configs(resource.resource(), change))
     }
 }
 

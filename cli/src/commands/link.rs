@@ -16,6 +16,7 @@ use self::cutover::{Failover, Promote};
 use self::definition::{Create, Update};
 use self::session::LinkApi;
 use self::verify::Verify;
+use crate::admin::managed::{Edit, link_note};
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -81,6 +82,21 @@ pub(crate) struct NamedLink {
     dry_run: bool,
 }
 
+impl LinkCommand {
+    /// A failover is exempt, because the operator cannot revert a cut-over.
+    pub(crate) fn edit(&self) -> Option<Edit> {
+        let (name, state) = match self {
+            Self::Update(it) => (&it.name, None),
+            Self::Delete(it) => (&it.name, None),
+            Self::Pause(it) => (&it.name, Some(DesiredState::Paused)),
+            Self::Resume(it) => (&it.name, Some(DesiredState::Mirroring)),
+            Self::Promote(it) => return it.edit(),
+            _ => return None,
+        };
+        Some(Edit::Link(name.clone(), state))
+    }
+}
+
 pub(crate) async fn run(
     connection: &ConnectionArguments,
     command: &LinkCommand,
@@ -131,6 +147,6 @@ async fn describe(cluster: &Cluster, name: &str, with_partitions: bool) -> Resul
     if with_partitions {
         report = report.with_table("partitions", tables::partitions(&status, |_| true));
     }
-    report.warnings.extend(session::managed_note(&status.link));
+    report.warnings.extend(link_note(&status.link));
     Ok(report)
 }

@@ -13,6 +13,7 @@ use clap::{Args, Subcommand};
 use futures::FutureExt;
 use serde_json::json;
 
+use crate::admin::managed::Edit;
 use crate::admin::reassignment::{
     self, Assignment, MoveOptions, Outcomes, Snapshot, ensure_idle, execute_requested, label,
     ongoing, with_size_warning,
@@ -118,6 +119,14 @@ pub(crate) struct MovePartitions {
     ignore_min_isr: bool,
     #[command(flatten)]
     options: MoveOptions,
+}
+
+impl PartitionCommand {
+    pub(crate) fn edit(&self) -> Option<Edit> {
+        let Self::Move(it) = self else { return None };
+        let topic = it.topic.clone().filter(|_| it.change_replication_factor)?;
+        Some(Edit::ReplicationFactor(topic, it.to.len()))
+    }
 }
 
 pub(crate) async fn run(

@@ -4,6 +4,7 @@ use barnabas_client::cluster::{QuotaChange, QuotaEntity as Entity};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
+use crate::admin::managed::Edit;
 use crate::admin::quotas::{arguments, name};
 use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
@@ -54,6 +55,21 @@ pub(crate) struct Target {
     /// Validate the changes without applying them.
     #[arg(long)]
     dry_run: bool,
+}
+
+impl QuotaCommand {
+    pub(crate) fn edit(&self) -> Option<Edit> {
+        let (target, change): (&Target, QuotaChange) = match self {
+            Self::List { .. } => return None,
+            Self::Set { target, quota } => {
+                (target, quota.iter().map(|(key, value)| (key.clone(), Some(*value))).collect())
+            }
+            Self::Delete { target, quota } => {
+                (target, quota.iter().map(|key| (key.clone(), None)).collect())
+            }
+        };
+        Some(Edit::Quotas(entity(&target.entity).ok()?, change))
+    }
 }
 
 pub(crate) async fn run(cluster: &Cluster, command: &QuotaCommand) -> Result<Report> {

@@ -14,6 +14,7 @@ mod submission;
 use barnabas_registry_client::RegistryClient;
 use clap::Subcommand;
 
+use crate::admin::managed::Edit;
 use crate::error::Result;
 use crate::output::Report;
 
@@ -47,6 +48,16 @@ pub(crate) enum SchemaCommand {
     /// It changes nothing. Exit codes: 0 no differences, 1 a check could not run, 2 invalid
     /// arguments, 3 differences.
     Preflight(preflight::Preflight),
+}
+
+impl SchemaCommand {
+    pub(crate) fn edit(&self) -> Option<Edit> {
+        match self {
+            Self::Config(it) => it.edit(),
+            Self::Delete(it) => it.edit(),
+            _ => None,
+        }
+    }
 }
 
 pub(crate) async fn run(client: &RegistryClient, command: &SchemaCommand) -> Result<Report> {

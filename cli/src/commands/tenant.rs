@@ -19,7 +19,8 @@ use tokio::time::{sleep, timeout};
 use self::definition::{Alteration, Definition, rules, shown_prefixes, with_definition};
 use crate::admin::acls::{self, Acl};
 use crate::admin::extensions::{explain_kafka_controller, note_extensions_level};
-use crate::admin::usage::{self, MANAGED_PREFIX};
+use crate::admin::managed::{Edit, tenant_note};
+use crate::admin::usage;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::input::suggestion::did_you_mean;
@@ -106,6 +107,16 @@ pub(crate) struct Deletion {
     dry_run: bool,
 }
 
+impl TenantCommand {
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        match self {
+            Self::Alter { name, .. } => vec![Edit::Tenant(name.clone())],
+            Self::Delete(it) => it.names.iter().cloned().map(Edit::Tenant).collect(),
+            _ => Vec::new(),
+        }
+    }
+}
+
 pub(crate) async fn run(
     cluster: &Cluster,
     command: &TenantCommand,
@@ -178,7 +189,7 @@ fn describe(tenant: &Tenant) -> Report {
         policy.push([json!(rule), json!(value)]);
     }
     let mut report = Report::from_table("tenants", summary(std::slice::from_ref(tenant)));
-    report.warnings.extend(managed_note(tenant));
+    report.warnings.extend(tenant_note(&tenant.name));
     report.with_table("limits", limits).with_table("rules", policy)
 }
 
@@ -310,7 +321,7 @@ async fn delete_one(
         "the topics and users of {name} remain, without limits: review `barnabas acl list` for \
          create, alter, alter-configs and all"
     ));
-    match managed_note(tenant) {
+    match tenant_note(&tenant.name) {
         Some(note) => changes.note(note),
         None => changes.undo(with_definition(Undo::new("tenant create"), tenant)),
     }
@@ -327,18 +338,9 @@ async fn await_visible(cluster: &Cluster, name: &str, expected: Option<&Tenant>)
     let _ = timeout(VISIBLE_TIMEOUT, poll).await;
 }
 
-fn managed_note(tenant: &Tenant) -> Option<String> {
-    let namespace = tenant.name.strip_prefix(MANAGED_PREFIX)?;
-    Some(format!(
-        "the operator manages {} and reverts changes to it: edit the KafkaTenant that selects the \
-         namespace {namespace}",
-        tenant.name
-    ))
-}
-
 /// Describes the parts of a valid definition that may not have the intended effect.
 fn pitfalls(tenant: &Tenant, all: &[Tenant], live_brokers: &[i32]) -> Vec<String> {
-    let mut notes = Vec::from_iter(managed_note(tenant));
+    let mut notes = Vec::from_iter(tenant_note(&tenant.name));
     for other in all.iter().filter(|it| it.name != tenant.name) {
         let (name, first) = (&*other.name, std::cmp::min(&other.name, &tenant.name));
         let shared = tenant.principals.iter().filter(|it| other.principals.contains(it));

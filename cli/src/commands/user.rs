@@ -1,10 +1,12 @@
-//! `barnabas user`: manages SCRAM credentials.
+//! `barnabas user`: manages SCRAM credentials, and locks users out.
 
+mod block;
 mod owner;
 mod revoke;
 
 use std::io::{self, BufRead};
 
+use barnabas_metadata::block::Block;
 use barnabas_runtime::machine;
 use barnabas_security::sasl::{ITERATIONS_MIN, Mechanism, ScramMechanism, Secret, random_text};
 use barnabas_wire::api::describe_user_scram_credentials::CredentialInfo;
@@ -13,6 +15,7 @@ use serde_json::json;
 
 use crate::admin::acls::{self, Acl};
 use crate::admin::credentials::{delete_credential, list, set_credential};
+use crate::admin::managed::Edit;
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -62,6 +65,24 @@ pub(crate) enum UserCommand {
     /// first. For a KafkaUser, raise spec.authentication.revoke instead. Needs Alter on the
     /// cluster. Exits with 1 unless every registered broker confirms.
     Revoke(revoke::Revoke),
+    /// Lock a user out of a Barnabas cluster until you unblock it.
+    ///
+    /// Closes its connections, expires its delegation tokens, and rejects all its credentials. The
+    /// operator does not revert a block. Needs Alter on the cluster. Exits with 1 unless every
+    /// registered broker confirms. With --force, accepts a name that has no password, ACL or
+    /// connection.
+    Block(block::Blocked),
+    /// Slow a user of a Barnabas cluster down until you unblock it.
+    ///
+    /// Applies to all its clients together, however high its quotas and its tenant's limits are.
+    /// Replaces the user's earlier block or throttle, and otherwise works like `user block`.
+    Throttle(block::Throttle),
+    /// Lift a user's block or throttle.
+    Unblock(block::Blocked),
+    /// List the blocked and throttled users.
+    ///
+    /// Exits with 3 if a registered broker does not confirm one of them.
+    Blocks,
     /// Show or change the tenant namespace that owns a user of a Barnabas cluster.
     ///
     /// An owner is stale if the user's password or ACLs have changed since it was set. A stale
@@ -116,9 +137,32 @@ impl From<Scram> for ScramMechanism {
     }
 }
 
-pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand) -> Result<Report> {
+impl UserCommand {
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        match self {
+            Self::Create { create: it, yaml: false } | Self::Password(it) => {
+                vec![Edit::Password(it.user.clone())]
+            }
+            Self::Delete { users, .. } => users.iter().cloned().map(Edit::Password).collect(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    command: &UserCommand,
+    is_forced: bool,
+) -> Result<Report> {
     let cluster = async || connection.cluster().await;
+    let set_block = async |user: &block::Blocked, new: Option<Block>| {
+        Box::pin(block::set(&cluster().await?, user, new, is_forced)).await
+    };
     match command {
+        UserCommand::Block(it) => set_block(it, Some(Block::Login)).await,
+        UserCommand::Throttle(it) => set_block(&it.user, Some(it.block())).await,
+        UserCommand::Unblock(it) => set_block(it, None).await,
+        UserCommand::Blocks => block::list(&cluster().await?).await,
         UserCommand::List => list(&cluster().await?).await,
         UserCommand::Owner(it) => Box::pin(owner::run(&cluster().await?, it)).await,
         UserCommand::Revoke(it) => Box::pin(revoke::run(&cluster().await?, it)).await,

@@ -1,10 +1,13 @@
 //! Reads and writes namespaced objects as JSON.
 
+use kube::Api;
 use kube::api::{DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use super::{ApiKind, Namespace, api_error};
 use crate::error::{Error, Result};
+
+const PAGE_OBJECTS: u32 = 500;
 
 impl Namespace {
     pub(crate) async fn find(&self, kind: ApiKind, name: &str) -> Result<Option<Value>> {
@@ -25,6 +28,35 @@ impl Namespace {
             object
         });
         Ok(typed.collect())
+    }
+
+    /// Lists the matching objects of all namespaces that refer to a KafkaCluster, which is given by
+    /// name and namespace. Without that permission, searches this namespace and the cluster's.
+    pub(crate) async fn members(
+        &self,
+        kind: ApiKind,
+        (cluster, home): (&str, &str),
+        matches: &dyn Fn(&Value) -> bool,
+    ) -> Result<Vec<Value>> {
+        let is_wanted = |object: &Value| {
+            let (reference, own) =
+                (&object["spec"]["clusterRef"], &object["metadata"]["namespace"]);
+            reference["name"] == cluster
+                && *reference.get("namespace").unwrap_or(own) == home
+                && matches(object)
+        };
+        let all = Api::all_with(self.client.clone(), &kind.resource());
+        if let Ok(found) = search(&all, kind, &is_wanted).await {
+            return Ok(found);
+        }
+        let own = search(&self.api(kind), kind, &is_wanted).await;
+        if self.name == home {
+            return own;
+        }
+        match (own, search(&self.other(home).api(kind), kind, &is_wanted).await) {
+            (Ok(own), Ok(others)) => Ok([own, others].concat()),
+            (own, others) => own.or(others),
+        }
     }
 
     pub(crate) async fn create(&self, kind: ApiKind, object: &Value) -> Result<Value> {
@@ -63,6 +95,24 @@ impl Namespace {
         match self.api(kind).delete(name, &DeleteParams::background()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
             other => other.map(drop).map_err(|error| failed(kind, name, &error)),
+        }
+    }
+}
+
+/// Reads a list page by page, and keeps only the matches.
+async fn search(
+    api: &Api<DynamicObject>,
+    kind: ApiKind,
+    matches: &dyn Fn(&Value) -> bool,
+) -> Result<Vec<Value>> {
+    let (mut found, mut params) = (Vec::new(), ListParams::default().limit(PAGE_OBJECTS));
+    loop {
+        let page = Box::pin(api.list(&params)).await;
+        let page = page.map_err(|it| api_error(&format!("failed to list {}s", kind.name), &it))?;
+        found.extend(page.items.iter().map(|it| json!(it)).filter(matches));
+        params.continue_token = page.metadata.continue_.filter(|it| !it.is_empty());
+        if params.continue_token.is_none() {
+            return Ok(found);
         }
     }
 }

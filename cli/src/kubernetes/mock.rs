@@ -8,7 +8,8 @@ use tokio::net::{TcpListener, TcpStream};
 use super::Namespace;
 
 /// Serves the namespace `shop`. `routes` maps a path below the namespace to an object, the items of
-/// a list, or an HTTP status. Paths of other namespaces start with their name.
+/// a list, or an HTTP status. Paths of other namespaces start with their name, and those of all
+/// namespaces with `*`.
 pub(crate) async fn serve(routes: Value) -> Namespace {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -27,7 +28,9 @@ async fn respond(mut stream: TcpStream, routes: Value) {
         let Ok(byte) = stream.read_u8().await else { return };
         head.push(byte.into());
     }
-    let path = head.split_once("/namespaces/").unwrap().1.split([' ', '?']).next().unwrap();
+    let url = head.split([' ', '?']).nth(1).unwrap();
+    let everywhere = format!("*/{}", url.rsplit('/').next().unwrap());
+    let path = url.split_once("/namespaces/").map_or(everywhere.as_str(), |(_, path)| path);
     let path = path.strip_prefix("shop/").unwrap_or(path);
     let (code, body) = match &routes[path] {
         Value::Array(items) => (200, json!({"metadata": {}, "items": items})),

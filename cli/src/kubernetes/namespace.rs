@@ -30,6 +30,8 @@ pub(crate) const EVENT: ApiKind = core_kind("Event", "events");
 pub(crate) const SECRET: ApiKind = core_kind("Secret", "secrets");
 pub(crate) const SERVICE: ApiKind = core_kind("Service", "services");
 
+/// Flux removes the fields of managers whose names start with `kubectl`.
+const FIELD_MANAGER: &str = "barnabas";
 /// Maximum number of objects in a list.
 const OBJECTS_MAX: u32 = 5_000;
 /// Limits on the log tail, in lines and bytes.
@@ -97,7 +99,7 @@ impl Namespace {
         is_dry_run: bool,
     ) -> Result<()> {
         let patch = json!({"metadata": {"annotations": {annotation: value}}});
-        let parameters = PatchParams { dry_run: is_dry_run, ..PatchParams::default() };
+        let parameters = PatchParams { dry_run: is_dry_run, ..PatchParams::apply(FIELD_MANAGER) };
         let patched = self.api(kind).patch(name, &parameters, &Patch::Merge(&patch)).await;
         patched.map_err(|error| api_error(&format!("{} {name}", kind.name), &error))?;
         Ok(())
@@ -111,7 +113,7 @@ impl Namespace {
         patch: &Value,
         exists: bool,
     ) -> Result<DynamicObject> {
-        let parameters = PatchParams::apply("barnabas").dry_run().validation_strict();
+        let parameters = PatchParams::apply(FIELD_MANAGER).dry_run().validation_strict();
         let patch = if exists { Patch::Merge(patch) } else { Patch::Apply(patch) };
         let patched = self.api(kind).patch(name, &parameters, &patch).await;
         patched.map_err(|error| api_error(&format!("{} {name}", kind.name), &error))

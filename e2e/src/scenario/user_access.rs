@@ -194,9 +194,11 @@ spec:
         process::output(fixture.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
     };
     run_cli("user create stranger")?;
-    for user in ["stranger", "orders-app"] {
-        run_cli(&format!("acl create {user} --on topic:salaries --operation read"))?;
-    }
+    let allow = |user: &str| format!("acl create {user} --on topic:salaries --operation read");
+    run_cli(&allow("stranger"))?;
+    let rejection = run_cli(&allow("orders-app")).err().map(|error| format!("{error:#}"));
+    ensure!(rejection.is_some_and(|it| it.contains("KafkaUser")), "the CLI accepts a managed user");
+    run_cli(&format!("{} --force", allow("orders-app")))?;
     fixture.kubernetes.until("the extra ACL is reverted", READY_TIMEOUT, || {
         let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
         let events = fixture.kubectl(&["get", "events", selector, "-o", "name"])?;

@@ -10,10 +10,9 @@ use barnabas_metadata::link::{DesiredState, Link, LinkPhase, LinkState, LinkStat
 use clap::Args;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::session::{
-    LinkApi, OBSERVATION_TIMEOUT, POLL_INTERVAL, Session, managed_note, wrong_state,
-};
+use super::session::{LinkApi, OBSERVATION_TIMEOUT, POLL_INTERVAL, Session, wrong_state};
 use super::{access, tables};
+use crate::admin::managed::{Edit, link_note};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::input;
@@ -65,12 +64,19 @@ pub(crate) struct Failover {
     dry_run: bool,
 }
 
+impl Promote {
+    pub(super) fn edit(&self) -> Option<Edit> {
+        let state = if self.cancel { DesiredState::Mirroring } else { DesiredState::Promoted };
+        (!self.dry_run).then(|| Edit::Link(self.name.clone(), Some(state)))
+    }
+}
+
 pub(super) async fn promote(cluster: &Cluster, promote: &Promote) -> Result<Report> {
     let mut session = Session::open(cluster, &promote.name).await?;
     if promote.dry_run {
         return Box::pin(preview(session)).await;
     }
-    if let Some(note) = managed_note(&session.status.link) {
+    if let Some(note) = link_note(&session.status.link) {
         print_note(&note);
     }
     let outcome = if promote.cancel {
@@ -262,7 +268,7 @@ fn awaited(status: &LinkStatus) -> String {
 }
 
 fn confirm(status: &LinkStatus, is_confirmed: bool) -> Result<()> {
-    if let Some(note) = managed_note(&status.link) {
+    if let Some(note) = link_note(&status.link) {
         print_note(&note);
     }
     if is_confirmed {

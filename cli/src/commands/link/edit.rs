@@ -5,9 +5,10 @@ use barnabas_metadata::link::{
 };
 
 use super::definition::{Create, Update, with_difference};
-use super::session::{LinkApi, OBSERVATION_TIMEOUT, Session, managed_note, wrong_state};
+use super::session::{LinkApi, OBSERVATION_TIMEOUT, Session, wrong_state};
 use super::tables::problem_line;
 use crate::admin::extensions::note_extensions_level;
+use crate::admin::managed::link_note;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::output::Report;
@@ -137,7 +138,7 @@ pub(super) async fn delete(cluster: &Cluster, name: &str, dry_run: bool) -> Resu
 
 fn changes_of(link: &Link, done: &'static str, dry_run: bool) -> Changes {
     let mut changes = Changes::new(done, dry_run);
-    if let Some(note) = managed_note(link) {
+    if let Some(note) = link_note(link) {
         changes.note(note);
     }
     changes

@@ -129,14 +129,6 @@ fn keep_group_warnings(old: &LinkStatus, new: &mut LinkStatus) {
     }
 }
 
-pub(super) fn managed_note(link: &Link) -> Option<String> {
-    let owner = link.definition.owner.as_ref().filter(|_| !link.is_deleted)?;
-    Some(format!(
-        "the operator manages {} and reverts changes to it: edit the KafkaClusterLink {owner}",
-        link.name
-    ))
-}
-
 /// Explains why the link's state rules out a command.
 pub(super) fn wrong_state(link: &Link) -> Error {
     let advice = match link.state() {

@@ -4,6 +4,7 @@ use barnabas_registry_client::{Method, RegistryClient, Version};
 use clap::Args;
 use serde_json::json;
 
+use crate::admin::managed::Edit;
 use crate::error::{Error, Result};
 use crate::output::undo::Undo;
 use crate::output::{Report, Table};
@@ -28,6 +29,10 @@ pub(crate) struct Delete {
 }
 
 impl Delete {
+    pub(super) fn edit(&self) -> Option<Edit> {
+        (!self.permanent).then(|| Edit::SchemaDeletion(self.subject.clone(), self.version))
+    }
+
     pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
         let (subject, permanent) = (&self.subject, self.permanent);
         // With `exact`, a dry run rejects an alias as the deletion would.

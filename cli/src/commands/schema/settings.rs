@@ -5,6 +5,7 @@ use clap::{ArgGroup, Args};
 use serde_json::json;
 
 use super::config;
+use crate::admin::managed::Edit;
 use crate::error::{Error, Result};
 use crate::output::changes::Changes;
 use crate::output::{Report, Table};
@@ -67,6 +68,11 @@ struct Scope {
 }
 
 impl Config {
+    pub(super) fn edit(&self) -> Option<Edit> {
+        let subject = self.scope.subject.clone().filter(|_| self.set.is_some() || self.unset)?;
+        Some(Edit::Compatibility(subject, self.set.clone()))
+    }
+
     pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
         let subject = self.scope.subject.as_deref();
         let current = Setting::Compatibility.effective(client, subject).await;

@@ -111,31 +111,44 @@ async fn confirm(
     revocation: Revocation,
     wait: Duration,
 ) -> Result<()> {
+    let has_applied =
+        |all: &BTreeMap<String, Revocation>| all.get(user).is_some_and(|it| it.covers(&revocation));
+    await_brokers(poll, has_applied, wait).await.map_err(|causes| {
+        Error::Failed(format!(
+            "{user}: the revocation is stored but not confirmed, so connections may still be \
+             open{causes}"
+        ))
+    })
+}
+
+/// Polls until every registered broker has applied a change. Otherwise returns the end of a
+/// message, with a line for each broker that has not.
+pub(super) async fn await_brokers<T>(
+    poll: impl AsyncFn() -> std::result::Result<PerBroker<T>, ClientError>,
+    has_applied: impl Fn(&T) -> bool,
+    wait: Duration,
+) -> std::result::Result<(), String> {
     let deadline = Instant::now() + wait;
     loop {
         let causes = match poll().await {
             Ok(enforced) if enforced.is_empty() => vec![ClientError::NoBrokers.to_string()],
-            Ok(enforced) => unconfirmed(&enforced, user, revocation),
+            Ok(enforced) => unconfirmed(&enforced, &has_applied),
             Err(error) => vec![error.to_string()],
         };
         if causes.is_empty() {
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err(Error::Failed(format!(
-                "{user}: the revocation is stored but not confirmed, so connections may still be \
-                 open:\n  {}\nCheck these brokers, and run the command again.",
-                causes.join("\n  ")
-            )));
+            let causes = causes.join("\n  ");
+            return Err(format!(":\n  {causes}\nCheck these brokers, and run the command again."));
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
-/// A line for each broker that does not enforce `revocation`.
-fn unconfirmed(enforced: &Enforced, user: &str, revocation: Revocation) -> Vec<String> {
+fn unconfirmed<T>(enforced: &PerBroker<T>, has_applied: impl Fn(&T) -> bool) -> Vec<String> {
     let lines = enforced.iter().filter_map(|(id, result)| match result {
-        Ok(all) if all.get(user).is_some_and(|it| it.covers(&revocation)) => None,
+        Ok(all) if has_applied(all) => None,
         Ok(_) => Some(format!("broker {id} has not applied it yet")),
         Err(error) => Some(format!("broker {id} cannot confirm it: {error}")),
     });
@@ -143,7 +156,7 @@ fn unconfirmed(enforced: &Enforced, user: &str, revocation: Revocation) -> Vec<S
 }
 
 /// Explains which credential still lets the user's clients reconnect. `None` for an unknown name.
-async fn reconnection_note(cluster: &Cluster, user: &str) -> Option<String> {
+pub(super) async fn reconnection_note(cluster: &Cluster, user: &str) -> Option<String> {
     let stored = cluster.scram_credentials(&[user.to_owned()]).await;
     let has_password = stored.ok().map(|all| all.iter().any(|(_, it)| !it.is_empty()));
     let lists = cluster.connections(Some(user)).await.unwrap_or_default();
@@ -172,7 +185,7 @@ fn note(user: &str, has_password: Option<bool>, used: impl Iterator<Item = Crede
     format!(
         "{user} {cause}, so its clients can reconnect with their certificate, OAuth token or PLAIN \
          password. For a KafkaUser, raise spec.authentication.revoke. Otherwise, withdraw that \
-         credential or add a Deny ACL"
+         credential or run `barnabas user block`"
     )
 }
 
