@@ -144,7 +144,10 @@ const APPLICATIONS: Section = &[
     ),
     (
         "docs/applications/users.md",
-        &[("admit-clients", Skipped("it needs a revocation that fails"))],
+        &[
+            ("user throttle", Skipped("it needs a team's user: the server's tests cover blocks")),
+            ("admit-clients", Skipped("it needs a revocation that fails")),
+        ],
     ),
     (
         "docs/cli/connect.md",
