@@ -2,6 +2,7 @@
 
 mod copy;
 mod list;
+mod managed;
 mod manifest;
 mod restore;
 mod trim;
@@ -15,6 +16,7 @@ use clap::{Args, Subcommand};
 
 use self::copy::CopyTopic;
 use self::list::List;
+use self::managed::Pause;
 use self::restore::Restore;
 use self::trim::Trim;
 use crate::admin::configs;
@@ -52,6 +54,13 @@ pub(crate) enum TopicCommand {
     },
     /// Add partitions to a topic, or change its configs or replication factor.
     Alter(Alter),
+    /// Keep the operator from reverting changes to a topic, by annotating its KafkaTopic.
+    ///
+    /// The pause survives a sync by Flux, and delays no deletion. Needs `list`, `get` and `patch`
+    /// of the KafkaTopic. Exits with 1 unless the operator confirms.
+    Pause(Pause),
+    /// End a pause. The operator then reverts whatever differs from the KafkaTopic.
+    Resume(Pause),
     /// Delete the oldest records of a topic.
     Trim(Trim),
     /// Copy a topic's current records to another topic.
@@ -146,6 +155,9 @@ pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Rep
             delete(cluster, topics, *internal, *dry_run).await
         }
         TopicCommand::Alter(alter) => alter_topic(cluster, alter).await,
+        TopicCommand::Pause(_) | TopicCommand::Resume(_) => {
+            Err(Error::Usage("this command requires the Kubernetes API server".to_owned()))
+        }
         TopicCommand::Trim(trim) => trim::run(cluster, trim).await,
         TopicCommand::Copy(copy) => Box::pin(copy::run(cluster, copy)).await,
         TopicCommand::Restore(restore) => Box::pin(restore::run(cluster, restore)).await,
