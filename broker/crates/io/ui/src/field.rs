@@ -4,6 +4,8 @@ use std::cmp::Ordering;
 
 use barnabas_schema::{Json, Number};
 
+use crate::moment::{Moment, PLAUSIBLE_MS, may_occur_in};
+
 const SYNTAX: &str = "Write PATH, or PATH, one of = != < <= > >= and one value, as in \
                       items[0].price >= 10. Put a value or [\"a name\"] in double quotes to search \
                       for it literally.";
@@ -39,6 +41,7 @@ struct Comparison {
 struct Operand {
     text: String,
     number: Option<Number>,
+    moment: Option<Moment>,
 }
 
 /// Ordered so that `max` combines the results for several values.
@@ -64,17 +67,20 @@ impl FieldCondition {
     }
 
     /// Text that this JSON contains if it matches, unless it has escapes.
-    pub(crate) fn needle(&self, json: &[u8]) -> Option<&str> {
+    pub(crate) fn needle(&self, json: &[u8], is_avro: bool) -> Option<&str> {
         let (_, operand) = self.literal.test.as_ref()?;
         let is_exponent = |it: &[u8]| it[0].is_ascii_digit() && matches!(it[1], b'e' | b'E');
         let is_exact = |it: &Number| it.is_integer() && !json.windows(2).any(is_exponent);
         let is_literal = self.parsed.as_ref().is_none_or(|it| *it == self.literal);
-        (is_literal && operand.number.as_ref().is_none_or(is_exact)).then_some(&operand.text)
+        let is_epoch = |it: i64| (is_avro || PLAUSIBLE_MS.contains(&it)) && may_occur_in(json);
+        let may_be_time = operand.moment.is_some() || operand.integer().is_some_and(is_epoch);
+        (is_literal && !may_be_time && operand.number.as_ref().is_none_or(is_exact))
+            .then_some(&operand.text)
     }
 
-    pub(crate) fn check(&self, json: &Json) -> Found {
+    pub(crate) fn check(&self, json: &Json, is_avro: bool) -> Found {
         let parsed = self.parsed.iter().filter(|it| **it != self.literal);
-        best(parsed.chain([&self.literal]).map(|it| it.find(json, &it.path)))
+        best(parsed.chain([&self.literal]).map(|it| it.find(json, &it.path, is_avro)))
     }
 }
 
@@ -85,7 +91,7 @@ impl Comparison {
     }
 
     /// An array without an index matches if any element does. A name may contain dots.
-    fn find(&self, json: &Json, path: &str) -> Found {
+    fn find(&self, json: &Json, path: &str, is_avro: bool) -> Found {
         let step = subscript(path);
         match (json, &self.test) {
             (Json::Array(_) | Json::Object(_), Some((UNEQUAL, operand)))
@@ -95,10 +101,10 @@ impl Comparison {
             }
             (_, None) if path.is_empty() => Found::Match,
             (Json::Array(items), _) => {
-                let any = |rest| best(items.iter().map(|item| self.find(item, rest)));
+                let any = |rest| best(items.iter().map(|item| self.find(item, rest, is_avro)));
                 let found = match step {
                     Some((Subscript::Index(at), rest)) => {
-                        best(items.get(at).map(|item| self.find(item, rest)))
+                        best(items.get(at).map(|item| self.find(item, rest, is_avro)))
                     }
                     Some((Subscript::All, rest)) => any(rest),
                     _ => any(path),
@@ -110,10 +116,12 @@ impl Comparison {
                     Some((Subscript::Name(quoted), rest)) if quoted == name => Some((value, rest)),
                     _ => Some((value, after(path.strip_prefix(name.as_str())?)?)),
                 });
-                let found = best(named.map(|(value, rest)| self.find(value, rest)));
+                let found = best(named.map(|(value, rest)| self.find(value, rest, is_avro)));
                 if path.is_empty() { found.max(Found::Different) } else { found }
             }
-            (_, Some((accepted, operand))) if path.is_empty() => operand.check(json, accepted),
+            (_, Some((accepted, operand))) if path.is_empty() => {
+                operand.check(json, accepted, is_avro)
+            }
             _ => Found::Absent,
         }
     }
@@ -122,13 +130,23 @@ impl Comparison {
 impl Operand {
     fn new(text: &str) -> Self {
         let text = unquote(text);
-        Self { text: text.to_owned(), number: number(text) }
+        Self { text: text.to_owned(), number: number(text), moment: Moment::parse(text) }
     }
 
-    fn check(&self, value: &Json, accepted: &[Ordering]) -> Found {
+    fn integer(&self) -> Option<i64> {
+        self.number.as_ref()?.as_i64()
+    }
+
+    fn check(&self, value: &Json, accepted: &[Ordering], is_avro: bool) -> Found {
         let is_ordering =
             accepted.contains(&Ordering::Less) != accepted.contains(&Ordering::Greater);
+        let may_be_time = self.moment.is_some() || self.number.is_some();
+        let time = value.as_str().filter(|_| may_be_time).and_then(Moment::parse);
         let order = match (value, &self.number) {
+            _ if time.is_some() => time.and_then(|own| match self.moment {
+                Some(other) => own.compare(other),
+                None => own.compare_number(self.integer()?, is_avro),
+            }),
             (Json::Number(own), Some(other)) => compare(own, other),
             // Protobuf writes 64-bit integers as strings.
             (Json::String(own), Some(other)) if is_ordering => {
@@ -265,16 +283,40 @@ mod tests {
             (absent, Found::Absent),
         ] {
             for text in all.split("; ") {
-                assert_eq!(FieldCondition::new(text).check(&order), expected, "{text}");
+                assert_eq!(FieldCondition::new(text).check(&order, false), expected, "{text}");
             }
         }
     }
 
     #[test]
+    fn compares_times_by_value() {
+        let source = r#"{"ms": "2027-01-01T08:42:17.000Z", "us": "2027-01-01T08:42:17.000000Z",
+            "local": "2027-01-01T08:42:17.000", "day": "2027-01-01", "time": "08:42:17.000"}"#;
+        let json = Json::parse(source).unwrap();
+        let matching = "ms=2027-01-01T08:42:17Z; ms>=2027-01-01T08:42:17Z; ms>2027-01-01; \
+            us=2027-01-01T10:42:17+02:00; ms=1798792937000; us=1798792937000000; \
+            local=2027-01-01T08:42:17; day=20819; time=08:42:17; time>08:42; time=31337000";
+        let different = "ms>2027-01-01T08:42:17Z; ms<2027-01-01T09:42:17+02:00; us=1798792937000";
+        let incomparable = "ms=2027-01-01T08:42:17; local>2027-01-01T00:00Z; day=20270101; ms=1.5";
+        for (all, expected) in [
+            (matching, Found::Match),
+            (different, Found::Different),
+            (incomparable, Found::Incomparable),
+        ] {
+            for text in all.split("; ") {
+                let condition = FieldCondition::new(text);
+                assert_eq!(condition.check(&json, true), expected, "{text}");
+                assert_eq!(condition.needle(source.as_bytes(), true), None, "{text}");
+            }
+        }
+        assert_eq!(FieldCondition::new("us=1798792937000").check(&json, false), Found::Match);
+    }
+
+    #[test]
     fn number_with_exponent_need_not_contain_the_operand() {
         let condition = FieldCondition::new("t=10000000");
-        assert_eq!(condition.needle(br#"{"t": 5}"#), Some("10000000"));
-        assert_eq!(condition.needle(br#"{"t": 1.0E7}"#), None);
+        assert_eq!(condition.needle(br#"{"t": 5}"#, true), Some("10000000"));
+        assert_eq!(condition.needle(br#"{"t": 1.0E7}"#, true), None);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The conditions of a search.
 
 use barnabas_records::Record;
-use barnabas_schema::{Json, JsonForm};
+use barnabas_schema::{Format, Json, JsonForm};
 use serde::Deserialize;
 
 use crate::decoding::{Data, Decoder, MissingSchema, Side};
@@ -12,7 +12,7 @@ use crate::source::SourceError;
 
 const CONDITION_BYTES_MAX: usize = 1_000;
 const INCOMPARABLE: &str = "No value of the field can be compared with yours. Write it as the \
-                            records show it, such as 2000.5 or 2026-03-01.";
+                            records show it, such as 2000.5 or 2026-03-01T10:00:00Z.";
 
 /// All conditions that are not empty must hold. They are case-sensitive and see decoded data.
 #[derive(Debug, Default, Deserialize)]
@@ -122,7 +122,7 @@ impl Filter {
         let mut found = Some(Found::Absent);
         for form in [JsonForm::Declared, JsonForm::Displayed] {
             let Some(data) = decoder.decode_as(record, Side::Value, form)? else { break };
-            found = self.find(&data.bytes).filter(|it| *it == Found::Match || data.error.is_none());
+            found = self.find(&data).filter(|it| *it == Found::Match || data.error.is_none());
             if found != Some(Found::Absent) || data.format.is_none() {
                 break;
             }
@@ -132,11 +132,12 @@ impl Filter {
     }
 
     /// `None` if the JSON cannot be parsed.
-    fn find(&self, bytes: &[u8]) -> Option<Found> {
+    fn find(&self, data: &Data<'_>) -> Option<Found> {
+        let (bytes, is_avro) = (&*data.bytes, data.format == Some(Format::Avro));
         let condition = self.condition.as_ref()?;
         // Once the field is known to exist, most records need no parsing.
         if self.has_field() == Some(true)
-            && condition.needle(bytes).is_some_and(|it| !contains(bytes, it))
+            && condition.needle(bytes, is_avro).is_some_and(|it| !contains(bytes, it))
         {
             return Some(Found::Different);
         }
@@ -144,7 +145,7 @@ impl Filter {
             return None;
         }
         match Json::from_slice(bytes) {
-            Ok(json) => Some(condition.check(&json)),
+            Ok(json) => Some(condition.check(&json, is_avro)),
             Err(_) => (!bytes.trim_ascii_start().starts_with(b"{")).then_some(Found::Absent),
         }
     }
@@ -205,8 +206,8 @@ fn escape(text: &str) -> Option<(char, usize)> {
 #[cfg(test)]
 mod tests {
     use barnabas_records::{BatchBuilder, BatchOptions, Batches};
+    use barnabas_schema::Schema;
     use barnabas_schema::framing::frame;
-    use barnabas_schema::{Format, Schema};
     use futures::FutureExt;
     use serde_json::{Value, json};
 
@@ -258,6 +259,19 @@ mod tests {
             let schema = Schema::parse(format, text, &[]).ok();
             let found = check_with(schema, json!({"field": field}), b"", &frame(1, payload)).await;
             assert_eq!(found, (is_match.into(), Some(has_field)), "{field}");
+        }
+    }
+
+    #[tokio::test]
+    async fn matches_timestamps_in_their_declared_unit() {
+        let text = r#"{"type": "record", "name": "E", "fields": [
+            {"name": "at", "type": {"type": "long", "logicalType": "timestamp-micros"}}]}"#;
+        for (field, is_match) in
+            [("at=21", true), ("at<1970-01-01T01:00:00+01:00", false), ("at>20", true)]
+        {
+            let schema = Schema::parse(Format::Avro, text, &[]).ok();
+            let found = check_with(schema, json!({"field": field}), b"", &frame(1, b"\x2a")).await;
+            assert_eq!(found.0, Verdict::from(is_match), "{field}");
         }
     }
 

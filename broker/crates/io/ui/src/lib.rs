@@ -22,6 +22,7 @@ mod limits;
 pub mod manifest;
 mod matches;
 mod message;
+mod moment;
 mod monitor;
 pub mod position;
 mod query;
