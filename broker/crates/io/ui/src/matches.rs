@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use barnabas_records::Record;
 
-use crate::batches::{BatchContext, Visitor};
+use crate::batches::{BatchContext, Uncommitted, Visitor};
 use crate::decoding::{Decoder, MissingSchema};
 use crate::filter::{Filter, Verdict};
 use crate::view::{PREVIEW, RecordView};
@@ -22,6 +22,7 @@ pub(crate) struct Matches {
     pub is_backward: bool,
     /// Records with other timestamps do not match. They end no search, as late ones can follow.
     pub times: Option<RangeInclusive<i64>>,
+    pub includes_aborted: bool,
     count_max: usize,
     text_bytes_max: usize,
     kept: BTreeMap<Key, RecordView>,
@@ -147,11 +148,11 @@ impl Visitor for Matches {
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
         let (key, ranks) = self.key(batch.partition, record);
-        let excluded = self.times.as_ref().filter(|it| !it.contains(&record.timestamp));
-        let verdict = match excluded {
-            Some(_) => Verdict::Mismatch,
-            None => self.filter.check(record, decoder)?,
-        };
+        let is_aborted = matches!(batch.transaction, Some(Uncommitted::Aborted));
+        let is_included = (self.includes_aborted || !is_aborted)
+            && self.times.as_ref().is_none_or(|it| it.contains(&record.timestamp));
+        let verdict =
+            if is_included { self.filter.check(record, decoder)? } else { Verdict::Mismatch };
         match verdict {
             Verdict::Match if self.limit.is_some_and(|limit| key > limit) => self.drop_match(key),
             Verdict::Match => self.keep(key, RecordView::new(batch, record, decoder, PREVIEW)?),

@@ -127,7 +127,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         self.list_offsets(partitions, time, Isolation::Uncommitted).await
     }
 
-    async fn list_offsets(
+    pub(crate) async fn list_offsets(
         &mut self,
         partitions: &[i32],
         time: i64,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use barnabas_client::cluster::{EARLIEST, LATEST};
+use barnabas_client::cluster::{EARLIEST, Isolation, LATEST};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -17,7 +17,8 @@ use crate::source::SourceError;
 use crate::view::RecordView;
 
 const SLICE: Duration = Duration::from_secs(1);
-const MATCHES_MAX: usize = 100;
+const MATCHES_DEFAULT: usize = 100;
+const MATCHES_MAX: usize = 1_000;
 const MATCH_BYTES_MAX: usize = 256 << 10;
 /// The number of records of `/records`.
 const NEWEST_MAX: usize = 50;
@@ -33,7 +34,8 @@ type Cursor = Vec<(i32, i64, i64)>;
 #[serde(default, deny_unknown_fields)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ScanRequest {
-    /// Applies to the partitions that are not in the cursor.
+    /// Positions the partitions that are not in the cursor. A time also excludes the records on its
+    /// other side, because its lookup can land on a transaction marker or before late records.
     start: Start,
     /// Whether to read the records before `start`, newest first.
     backward: bool,
@@ -41,6 +43,10 @@ pub(crate) struct ScanRequest {
     stop: Option<i64>,
     partition: Option<i32>,
     filter: Filter,
+    /// Whether to include aborted and open transactions, like `barnabas consume --uncommitted`.
+    uncommitted: bool,
+    /// The most records to return.
+    count: Option<usize>,
     /// Whether to include the records that were appended after the first slice.
     follow: bool,
     cursor: Cursor,
@@ -102,6 +108,8 @@ pub(crate) struct Slice {
     skipped: Vec<Skipped>,
     /// Partitions that the next slice retries, with the cause.
     unavailable: Vec<(i32, String)>,
+    /// The partitions in which an open transaction hides records, if their ends were looked up.
+    held: Vec<i32>,
     /// How long a quota delays the next slice.
     throttle_ms: u64,
 }
@@ -124,12 +132,12 @@ pub(crate) async fn scan(
     request.filter.prepare()?;
     let is_whole = request.cursor.is_empty() && !request.follow;
     let filter = std::mem::take(&mut request.filter);
-    let mut matches = Matches::new(filter, request.backward, MATCHES_MAX, MATCH_BYTES_MAX);
-    matches.times = request.stop.map(|stop| match request.start {
-        _ if request.backward => stop..=i64::MAX,
-        Start::Time(start) => start..=stop,
-        _ => i64::MIN..=stop,
-    });
+    let count = request.count.unwrap_or(MATCHES_DEFAULT).clamp(1, MATCHES_MAX);
+    let mut matches = Matches::new(filter, request.backward, count, MATCH_BYTES_MAX);
+    let start = if let Start::Time(time) = request.start { Some(time) } else { None };
+    let (low, high) = if request.backward { (request.stop, start) } else { (start, request.stop) };
+    matches.times = Some(low.unwrap_or(i64::MIN)..=high.unwrap_or(i64::MAX));
+    matches.includes_aborted = request.uncommitted;
     let reader = Reader::open(backend, readers, topic, request.partition).await?;
     let slice = read(reader, request, matches, SLICE).await?;
     // Names and values may contain any character, so only a search without a match is rejected.
@@ -170,7 +178,7 @@ async fn read(
     if initial.id != reader.topic_id {
         return Err(SourceError::Invalid("The topic was recreated. Start again.".to_owned()));
     }
-    let mut spans = locate(&mut reader, &request, initial.last_partition).await?;
+    let (mut spans, held) = locate(&mut reader, &request, initial.last_partition).await?;
     let started = spans.iter().skip(request.cursor.len());
     let origin = |it: &Span| if request.backward { it.offsets.end } else { it.offsets.start };
     let started = started.map(|it| (it.partition, origin(it))).collect();
@@ -219,6 +227,7 @@ async fn read(
         is_done: remaining == 0 && unavailable.is_empty(),
         skipped: traversal.skipped,
         unavailable: unavailable.into_iter().collect(),
+        held,
         throttle_ms: throttle.unwrap_or_default().as_millis() as u64,
     })
 }
@@ -274,11 +283,12 @@ async fn read_backward(
 }
 
 /// Returns the spans of the cursor, and then those of the available partitions that it lacks.
+/// Also returns [`Slice::held`].
 async fn locate(
     reader: &mut Reader<'_, Matches>,
     request: &ScanRequest,
     last_partition: i32,
-) -> Result<Vec<Span>, SourceError> {
+) -> Result<(Vec<Span>, Vec<i32>), SourceError> {
     let ScanRequest { backward, follow, .. } = *request;
     let (time, lowest) = match request.start {
         Start::Earliest => (EARLIEST, 0),
@@ -289,8 +299,17 @@ async fn locate(
     let all = reader.partitions.clone();
     let new = unstarted(&all, &request.cursor)?;
     // Ends come first, so that a record appended between the lookups is not passed over.
-    let ends = reader.offsets(if follow { &all } else { &new }, LATEST).await;
-    let starts = reader.offsets(&new, time).await;
+    let growing = if follow { &all } else { &new };
+    let mut ends = reader.offsets(growing, LATEST).await;
+    let (mut isolation, mut held) = (Isolation::Uncommitted, Vec::new());
+    if !request.uncommitted {
+        isolation = Isolation::Committed;
+        let stable = reader.list_offsets(growing, LATEST, isolation).await;
+        ends.retain(|partition, end| stable.get(partition).is_some_and(|it| *it < *end));
+        held.extend(ends.keys().copied());
+        ends = stable;
+    }
+    let starts = reader.list_offsets(&new, time, isolation).await;
     let log_starts = reader.offsets(if backward { &all } else { &[] }, EARLIEST).await;
     let stops = match request.stop.filter(|_| backward) {
         Some(stop) => Some(reader.offsets(&new, stop.max(0)).await),
@@ -324,7 +343,7 @@ async fn locate(
         };
         spans.push(Span::new(partition, offsets));
     }
-    Ok(spans)
+    Ok((spans, held))
 }
 
 /// Validates the cursor, and returns the partitions that it lacks.

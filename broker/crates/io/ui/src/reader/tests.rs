@@ -196,7 +196,7 @@ fn column(rows: &Value, name: &str) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn marks_uncommitted_records_and_rejects_resending_them() {
+async fn hides_or_marks_uncommitted_records_and_rejects_resending_them() {
     let (broker, backend) = start();
     for (offset, id) in [(1, ABORTED), (2, 8), (3, 9)] {
         let producer = ProducerFields { id, epoch: 0, base_sequence: 0 };
@@ -204,7 +204,15 @@ async fn marks_uncommitted_records_and_rejects_resending_them() {
     }
     broker.append(0, at(4), b"a");
     broker.topic().stable = Some(3);
-    let slice = scan(&backend, &json!({})).await.unwrap();
+    for (start, backward, offsets) in [("earliest", false, [0, 2]), ("latest", true, [2, 0])] {
+        let slice = scan(&backend, &json!({"start": start, "backward": backward})).await.unwrap();
+        assert_eq!(column(&slice["records"], "offset"), json!(offsets));
+        assert_eq!(slice["held"], json!([0]));
+    }
+    let live = scan(&backend, &json!({"start": "latest", "follow": true})).await.unwrap();
+    assert_eq!(live["cursor"], json!([[0, 3, 3]]));
+    let slice = scan(&backend, &json!({"uncommitted": true})).await.unwrap();
+    assert_eq!(slice["held"], json!([]));
     let expected = json!([null, "aborted", null, "pending", null]);
     assert_eq!(column(&slice["records"], "transaction"), expected);
     for offset in 0..5 {
@@ -329,6 +337,23 @@ async fn stop_time_finds_late_records() {
     assert_eq!(found, [1, 3, 4, 5, 2_995, 2_996, 2_997, 2_998, 2_999]);
     let newest = scan(&backend, &json!({"start": "latest", "backward": true})).await.unwrap();
     assert_eq!(newest["scanned"], 100);
+}
+
+/// The mock finds offset 0 for every time, as a broker does if a marker with a later time is there.
+#[tokio::test(start_paused = true)]
+async fn start_time_excludes_records_on_its_other_side() {
+    let (broker, backend) = start();
+    (1..6).for_each(|offset| broker.append_at(10 * offset, 0, at(offset), b"a"));
+    let backward =
+        json!({"start": {"time": 30}, "backward": true, "stop": 20, "cursor": [[0, 0, 6]]});
+    for (request, offsets) in [
+        (json!({"start": {"time": 30}}), json!([3, 4, 5])),
+        (json!({"start": {"time": 30}, "count": 2}), json!([3, 4])),
+        (backward, json!([3, 2])),
+    ] {
+        let slice = scan(&backend, &request).await.unwrap();
+        assert_eq!(column(&slice["records"], "offset"), offsets, "{request}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
