@@ -18,7 +18,7 @@ use crate::reader::Readers;
 use crate::routes::{self, Handler, ROUTES, Route};
 use crate::schemas::Schemas;
 use crate::source::{Query, SourceError};
-use crate::views::{acls, backups, configs, connections, group, links, tenants};
+use crate::views::{acls, backups, configs, connections, group, links, tenants, topic_access};
 use crate::{actions, records, scan, summary};
 
 /// Bounds the memory and broker load of the queries that neither share a snapshot nor read records.
@@ -153,6 +153,7 @@ impl Ui {
             }
             Handler::Scan => json(scan::scan(backend, readers, name, parse(body)?)),
             Handler::TopicConfigs => self.queue(json(configs::topic(client, name, query.all))),
+            Handler::TopicAccess => self.queue(json(topic_access::list(client, name))),
             Handler::BrokerConfigs => self.queue(json(configs::broker(client, name))),
             Handler::Members => self.queue(json(group::members(backend, &query.group))),
             Handler::Subjects => match &backend.schemas {

@@ -9,7 +9,7 @@ use ts_rs::{Config, TS, TypeVisitor};
 use crate::actions::{dead_letter, offsets, record, topic};
 use crate::routes::{Handler, ROUTES};
 use crate::views::listing::Listing;
-use crate::views::{acls, backups, configs, connections, group, links, tenants};
+use crate::views::{acls, backups, configs, connections, group, links, tenants, topic_access};
 use crate::{scan, schemas, service, summary, view};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/web/responses.d.ts");
@@ -44,6 +44,7 @@ impl Declarations {
             Handler::BrokerConfigs | Handler::TopicConfigs => {
                 self.route::<(), Vec<configs::Config>>()
             }
+            Handler::TopicAccess => self.route::<(), Listing<topic_access::TopicAccess>>(),
             Handler::Partitions => self.route::<(), Vec<summary::PartitionRow<'_>>>(),
             Handler::Records => self.route::<(), scan::NewestRecords>(),
             Handler::Record => self.route::<(), view::RecordView>(),

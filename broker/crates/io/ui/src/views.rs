@@ -8,3 +8,4 @@ pub(crate) mod group;
 pub(crate) mod links;
 pub(crate) mod listing;
 pub(crate) mod tenants;
+pub(crate) mod topic_access;

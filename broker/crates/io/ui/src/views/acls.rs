@@ -1,6 +1,6 @@
 //! The cluster's ACLs.
 
-use barnabas_client::cluster::{ANY_ACL, Client};
+use barnabas_client::cluster::{ANY_ACL, Client, ClientError};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
 use barnabas_wire::api::describe_acls::{AclDescription, DescribeAclsResource};
@@ -12,6 +12,7 @@ use crate::source::SourceError;
 
 /// The pattern type of a filter that finds the ACLs which apply to a resource.
 const MATCH: i8 = 2;
+pub(super) const PERMISSION: &str = "Describe on the cluster";
 
 #[derive(Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Acl"))]
@@ -25,24 +26,31 @@ pub(crate) struct AclRow {
     is_prefix: bool,
 }
 
-/// Returns all ACLs, or those that apply to a topic by its name, a prefix or the wildcard.
 pub(crate) async fn list(
     client: &Client,
     topic: Option<&str>,
 ) -> Result<Listing<AclRow>, SourceError> {
+    match describe(client, topic).await {
+        Ok(resources) => {
+            let rows = resources.iter().flat_map(|on| on.acls.iter().map(move |acl| row(on, acl)));
+            Ok(Listing::new(rows))
+        }
+        Err(error) => Listing::failed(&error, PERMISSION),
+    }
+}
+
+/// Returns all ACLs, or those that apply to a topic by its name, a prefix or the wildcard.
+pub(super) async fn describe(
+    client: &Client,
+    topic: Option<&str>,
+) -> Result<Vec<DescribeAclsResource>, ClientError> {
     let mut filter = ANY_ACL;
     if let Some(topic) = topic {
         filter.resource_type_filter = ResourceType::Topic.code().cast_signed();
         filter.resource_name_filter = Some(topic.to_owned());
         filter.pattern_type_filter = MATCH;
     }
-    match timed(client.describe_acls(filter)).await {
-        Ok(resources) => {
-            let rows = resources.iter().flat_map(|on| on.acls.iter().map(move |acl| row(on, acl)));
-            Ok(Listing::new(rows))
-        }
-        Err(error) => Listing::failed(&error, "Describe on the cluster"),
-    }
+    timed(client.describe_acls(filter)).await
 }
 
 fn row(on: &DescribeAclsResource, acl: &AclDescription) -> AclRow {

@@ -1,14 +1,13 @@
 // The cluster's ACLs, and who can read and write a topic.
 
-import { access, covers } from "../access.js";
 import { el } from "../dom.js";
 import { UNKNOWN } from "../format.js";
 import { table } from "../table.js";
 import { badge, heading, text } from "../widgets.js";
 import { slowDetail, whenListed } from "./listing.js";
 
-const LIMITS =
-  "Super users need no ACL. A user also has the ACLs of its groups, and a denial wins.";
+const LIMITS = "A row for a narrower host takes precedence, also one for User:*. Super users " +
+  "need no ACL. A user also has the ACLs of its groups, and a denial wins.";
 
 /** @param {Cluster} cluster */
 export function aclsView({ topics, groups }) {
@@ -19,12 +18,7 @@ export function aclsView({ topics, groups }) {
 
 /** @param {string} topic */
 export const accessTab = (topic) => whenListed(slowDetail("acls", { topic }), (acls) => [
-  table("principals", access(acls), [
-    { title: "Principal", value: (it) => it.principal, cell: (it) => text(it.principal) },
-    { title: "Read", value: (it) => it.read, cell: (it) => verdict(it.read) },
-    { title: "Write", value: (it) => it.write, cell: (it) => verdict(it.write) },
-    { title: "Host", value: (it) => it.host, cell: (it) => text(it.host) },
-  ], { ifEmpty: "No ACL allows or denies reading or writing this topic." }),
+  whenListed(slowDetail("topics/{topic}/access", { topic }), accessTable),
   el("p.muted", [
     LIMITS,
     !acls.length && " With allow.everyone.if.no.acl.found, everyone has access to this topic.",
@@ -32,8 +26,19 @@ export const accessTab = (topic) => whenListed(slowDetail("acls", { topic }), (a
   acls.length > 0 && [el("h2", "ACLs that apply"), aclTable(acls)],
 ]);
 
-/** @param {import("../access.js").Verdict} value */
-const verdict = (value) => value ? badge(value === "Allowed" ? "good" : "bad", value) : UNKNOWN;
+/** @param {TopicAccess[]} rows */
+const accessTable = (rows) => table("principals", rows, [
+  { title: "Principal", value: (it) => it.principal, cell: (it) => text(it.principal) },
+  { title: "Read", value: (it) => String(it.read), cell: (it) => verdict(it.read) },
+  { title: "Write", value: (it) => String(it.write), cell: (it) => verdict(it.write) },
+  { title: "Host", value: (it) => it.host, cell: (it) => text(it.host) },
+], { ifEmpty: "No ACL allows or denies reading or writing this topic." });
+
+/** @param {boolean | null} isAllowed */
+function verdict(isAllowed) {
+  if (isAllowed === null) return UNKNOWN;
+  return isAllowed ? badge("good", "Allowed") : badge("bad", "Denied");
+}
 
 /** @param {Acl} acl */
 const permission = (acl) => acl.is_allowed ? "Allow" : "Deny";
@@ -54,8 +59,9 @@ const aclTable = (acls, names = new Set()) => table("ACLs", acls, [
 ], {
   filterBy: (it, needle) => {
     // Only the name of a topic or a group finds the wildcard, not `allow` or `alice`.
-    const isCovered = covers({ ...it, resource: it.resource.toLowerCase() }, needle) &&
-      (it.is_prefix || names.has(needle));
+    const isCovered = it.is_prefix
+      ? needle.startsWith(it.resource.toLowerCase())
+      : it.resource === "*" && names.has(needle);
     const words = [it.principal, permission(it), it.operation, it.resource_type, it.resource];
     return isCovered ? needle : words.join(" ");
   },

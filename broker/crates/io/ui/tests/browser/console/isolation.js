@@ -22,6 +22,7 @@ const cases = (tenant, suffix = "new") => ({
   "GET /api/brokers/{broker}/configs": { status: 403 },
   "GET /api/topics/{topic}/partitions": { shows: "leader" },
   "GET /api/topics/{topic}/configs": { query: "?all=true", shows: "retention.ms" },
+  "GET /api/topics/{topic}/access": { status: 403 },
   "GET /api/topics/{topic}/records": { shows: `${tenant}-order-2` },
   "GET /api/topics/{topic}/record": { query: "?partition=0&offset=1", shows: `${tenant}-order-1` },
   "POST /api/topics/{topic}/scan": { body: {}, shows: `${tenant}-order-0` },
