@@ -95,7 +95,9 @@ fn resends_dead_letters_to_their_origin() {
     ];
     for (offset, value, headers) in [(1, Some("order"), connect), (2, None, share)] {
         let letter = page.produce(0, value, &headers);
-        let mut plan = page.act("resend/preview", &json!({"letter": letter}))["plan"].take();
+        let mut preview = page.act("resend/preview", &json!({"letter": letter}));
+        assert_eq!(preview["headers"], read(0).1);
+        let mut plan = preview["plan"].take();
         let written = page.act("resend", &plan);
         assert_eq!(written, json!({"topic": TOPIC, "partition": 1, "offset": offset}));
         assert_eq!(read(offset), read(0));

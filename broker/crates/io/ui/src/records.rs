@@ -14,7 +14,7 @@ use crate::decoding::{Decoder, MissingSchema};
 use crate::query::TIMEOUT;
 use crate::reader::{DELAYED, Reader, Readers};
 use crate::source::SourceError;
-use crate::view::{PREVIEW, RecordView, WHOLE};
+use crate::view::{DRAFT, RecordView, WHOLE};
 
 /// A record as it was produced.
 #[derive(Debug)]
@@ -134,7 +134,7 @@ impl Visitor for Preview {
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
-        self.0 = Some(RecordView::new(batch, record, decoder, PREVIEW)?);
+        self.0 = Some(RecordView::new(batch, record, decoder, DRAFT)?);
         Ok(())
     }
 }

@@ -12,6 +12,8 @@ use crate::excerpt::Excerpt;
 
 /// For a record in a list.
 pub(crate) const PREVIEW: Extent = Extent { key_bytes: 1_000, value_bytes: 64 << 10, headers: 10 };
+/// For a record that is about to be written.
+pub(crate) const DRAFT: Extent = Extent { headers: 1_000, ..PREVIEW };
 /// For a record on its own.
 pub(crate) const WHOLE: Extent =
     Extent { key_bytes: 6 << 20, value_bytes: 6 << 20, headers: 10_000 };
@@ -38,8 +40,8 @@ pub(crate) struct RecordView {
     transaction: Option<Uncommitted>,
     pub key: Option<Part>,
     pub value: Option<Part>,
-    headers: Vec<(Excerpt, Option<Excerpt>)>,
-    headers_left_out: usize,
+    pub headers: Vec<(Excerpt, Option<Excerpt>)>,
+    pub headers_left_out: usize,
 }
 
 /// A key or value.

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::record::{Written, append, choose_partition};
 use crate::backend::{Action, Backend};
+use crate::excerpt::Excerpt;
 use crate::records::{RawRecord, read_raw};
 use crate::source::SourceError;
 use crate::view::{Part, RecordView};
@@ -62,7 +63,8 @@ pub(crate) struct ResendPreview {
     plan: Plan,
     key: Option<Part>,
     value: Option<Part>,
-    headers: usize,
+    headers: Vec<(Excerpt, Option<Excerpt>)>,
+    headers_left_out: usize,
     /// Where the bytes come from.
     note: String,
 }
@@ -86,9 +88,10 @@ pub(crate) async fn preview_resend(
     let is_origin = origin.topic.as_ref() == Some(&topic);
     let partition = partition.or(origin.partition.filter(|_| is_origin));
     let partition = choose_partition(backend, &topic, partition, record.key.as_deref()).await?;
-    let RecordView { key, value, .. } = Box::pin(record.preview(backend, &topic)).await?;
+    let RecordView { key, value, headers, headers_left_out, .. } =
+        Box::pin(record.preview(backend, &topic)).await?;
     let plan = Plan { letter, topic, partition, checksum: checksum(&record) };
-    Ok(ResendPreview { plan, key, value, headers: record.headers.len(), note })
+    Ok(ResendPreview { plan, key, value, headers, headers_left_out, note })
 }
 
 pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Written, SourceError> {

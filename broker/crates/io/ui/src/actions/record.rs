@@ -196,8 +196,21 @@ fn encode(schema: &Schema, text: &[u8], message: Option<&str>) -> Result<Vec<u8>
     if message.is_some() && schema.format() != Format::Protobuf {
         return Err("the schema is not Protobuf: omit the message name".to_owned());
     }
-    let json = Json::from_input(text).map_err(|error| error.to_string())?;
-    schema.encode_as(&json, message, DecimalBytes::Typed).map_err(|error| error.to_string())
+    let encode_json = |json: &Json| {
+        schema.encode_as(json, message, DecimalBytes::Typed).map_err(|error| error.to_string())
+    };
+    // A string, such as a typical key, needs no quotes.
+    let bare = str::from_utf8(text)
+        .ok()
+        .filter(|it| !it.is_empty() && it.trim() == *it && !it.starts_with(['"', '{', '[']));
+    let string = bare.map(|it| Json::String(it.to_owned()));
+    match (Json::from_input(text), string) {
+        (Ok(json), Some(string)) => {
+            encode_json(&json).or_else(|error| encode_json(&string).map_err(|_| error))
+        }
+        (Ok(json), None) | (Err(_), Some(json)) => encode_json(&json),
+        (Err(error), None) => Err(error.to_string()),
+    }
 }
 
 #[cfg(test)]
@@ -229,9 +242,31 @@ mod tests {
         let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
         assert_eq!(encode(&schema, b"19.99", None).unwrap(), b"\x07\xcf");
         assert_eq!(encode(&schema, br#""\u00320""#, None).unwrap(), b"20");
-        for text in ["19.99", "20", "n/a", ""] {
+        for text in ["19.99", "12,50", "20", "n/a", ""] {
             let error = encode(&schema, format!("{text:?}").as_bytes(), None).unwrap_err();
             assert!(error.contains("write a JSON number"), "{error}");
+        }
+        assert!(encode(&schema, b"12,50", None).is_err());
+    }
+
+    #[test]
+    fn accepts_string_without_quotes() {
+        let schema = Schema::parse(Format::Avro, r#""string""#, &[]).unwrap();
+        for text in ["42", r#""42""#] {
+            assert_eq!(encode(&schema, text.as_bytes(), None).unwrap(), b"\x0442");
+        }
+        assert_eq!(encode(&schema, b"a-1", None).unwrap(), b"\x06a-1");
+        for text in ["", "a-1\n", "\"a-1", "{a"] {
+            assert!(encode(&schema, text.as_bytes(), None).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn rejects_malformed_uuids() {
+        let text = r#"{"type":"string","logicalType":"uuid"}"#;
+        let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
+        for text in ["nope", r#""nope""#] {
+            assert!(encode(&schema, text.as_bytes(), None).unwrap_err().contains("not a UUID"));
         }
     }
 }
