@@ -9,12 +9,12 @@ use barnabas_client::cluster::{
 };
 use jiff::Timestamp;
 
+use crate::moment::PLAUSIBLE_MS;
+
 const FORMS: &str = "expected start, end, an offset, -10 (last 10 records), @-5m (last 5 \
      minutes), or a timestamp with a time zone such as @2026-12-31T23:59:59Z";
 /// Timestamps that are probably in seconds (years 2001 to 2286) rather than ms (early 1970).
 const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
-/// The same years in ms. Dates written as digits, and microseconds, lie outside.
-const PLAUSIBLE_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
 
 /// A position to consume from, reset to or trim to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,6 +180,26 @@ pub async fn clamp(
     Ok(notes)
 }
 
+/// Warns if a reset to a time skips unread records because none of a partition is that new.
+#[must_use]
+pub fn skip_warning(
+    position: Position,
+    ranges: &BTreeMap<Partition, OffsetRange>,
+    committed: &BTreeMap<Partition, i64>,
+) -> Option<String> {
+    position.timestamp(0)?;
+    let skipped = ranges.iter().filter(|(partition, range)| {
+        range.start == range.end && committed.get(*partition).copied().unwrap_or(0) < range.end
+    });
+    let (count, all) = (skipped.count(), ranges.len());
+    (count > 0).then(|| {
+        format!(
+            "the time is after the last record in {count} of {all} partitions: the group skips all \
+             their unread records"
+        )
+    })
+}
+
 /// Fails unless the group's offsets can be reset by a commit.
 pub fn ensure_resettable(name: &str, group: &GroupDescription) -> Result<(), String> {
     if group.kind == SHARE_GROUP {
@@ -242,6 +262,20 @@ mod tests {
             assert!(Position::parse_strict(text).is_ok(), "{text}");
         }
         assert_eq!(Position::Time(LATEST).timestamp(0), Some(0));
+    }
+
+    #[test]
+    fn warns_if_time_skips_all_unread_records() {
+        let partition = ("t".to_owned(), 0);
+        let warns = |position: Position, start: i64, committed: i64| {
+            let ranges = BTreeMap::from([(partition.clone(), OffsetRange { start, end: 9 })]);
+            let committed = BTreeMap::from([(partition.clone(), committed)]);
+            skip_warning(position, &ranges, &committed).is_some()
+        };
+        assert!(warns(Position::Time(1), 9, 2) && warns(Position::Last(1), 9, 2));
+        assert!(!warns(Position::Time(1), 8, 2));
+        assert!(!warns(Position::Time(1), 9, 9));
+        assert!(!warns(Position::End, 9, 2));
     }
 
     #[test]

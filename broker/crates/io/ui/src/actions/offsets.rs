@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::{Client, ClientError, Isolation, Partition};
+use barnabas_client::cluster::{Client, ClientError, Isolation, Partition, metadata_request};
+use barnabas_security::Operation;
+use barnabas_wire::api::{ConsumerGroupDescribeRequest, DescribeGroupsRequest};
 use serde::{Deserialize, Serialize};
 
 use super::attempt::{Attempt, may_be_applied, rejection, unknown_outcome};
 use crate::backend::{Action, Backend};
-use crate::position::{Position, clamp, ensure_resettable, locate};
-use crate::query::{error_text, timed};
+use crate::position::{Position, clamp, ensure_resettable, locate, skip_warning};
+use crate::query::{denial, error_text, timed};
 use crate::source::SourceError;
 
 const PERMISSION: &str = "Read on the group and its topics";
@@ -57,6 +59,8 @@ pub(crate) struct ResetPreview {
     plan: Plan,
     /// The offsets that were moved into their logs.
     notes: Vec<String>,
+    /// Why the reset may skip more than its author intends.
+    warning: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -77,14 +81,17 @@ pub(crate) async fn preview_reset(
     }
     let to = request.to.as_deref().map(Position::parse_strict).transpose();
     let to = to.map_err(SourceError::Invalid)?;
-    let (_, before) = idle_offsets(&backend.client, &request.group).await?;
-    let mut after = match to {
+    let (coordinator, before) = idle_offsets(&backend.client, &request.group).await?;
+    let (mut after, warning) = match to {
         Some(to) => Box::pin(request.at_position(backend, to, &before)).await?,
-        None => request.shifted(&before),
+        None => (request.shifted(&before), None),
     };
     check_count(after.len())?;
+    if !checked(timed(may_commit(&backend.client, &coordinator, &request.group, &after)).await)? {
+        return Err(SourceError::Denied(denial(PERMISSION)));
+    }
     let notes = checked(timed(clamp(&backend.client, &mut after)).await)?;
-    Ok(ResetPreview { plan: Plan::new(request.group, &before, after), notes })
+    Ok(ResetPreview { plan: Plan::new(request.group, &before, after), notes, warning })
 }
 
 /// Kafka has no conditional commit, so a concurrent reset can still follow the checks. The
@@ -139,12 +146,13 @@ impl Preview {
         selected.map(|(it, at)| (it.clone(), at.saturating_add(shift))).collect()
     }
 
+    /// Also returns [`ResetPreview::warning`].
     async fn at_position(
         &self,
         backend: &Backend,
         to: Position,
         before: &Offsets,
-    ) -> Result<Offsets, SourceError> {
+    ) -> Result<(Offsets, Option<String>), SourceError> {
         let topics: BTreeSet<String> = match &self.topic {
             Some(topic) => BTreeSet::from([topic.clone()]),
             None => before.keys().map(|it| it.0.clone()).collect(),
@@ -158,12 +166,13 @@ impl Preview {
         all.retain(|it| self.selects(it));
         check_count(all.len())?;
         if let Position::Offset(offset) = to {
-            return Ok(all.into_iter().map(|it| (it, offset)).collect());
+            return Ok((all.into_iter().map(|it| (it, offset)).collect(), None));
         }
         let now_ms = backend.host.wall_ms();
         let ranges = locate(&backend.client, &metadata, &all, to, Isolation::Uncommitted, now_ms);
         let ranges = checked(timed(ranges).await)?;
-        Ok(ranges.into_iter().map(|(it, range)| (it, range.start)).collect())
+        let warning = skip_warning(to, &ranges, before);
+        Ok((ranges.into_iter().map(|(it, range)| (it, range.start)).collect(), warning))
     }
 }
 
@@ -195,6 +204,33 @@ async fn idle_offsets(client: &Client, name: &str) -> Result<(PeerAddress, Offse
     ensure_resettable(name, &group).map_err(SourceError::Invalid)?;
     let offsets = checked(timed(client.committed(&coordinator, name)).await)?;
     Ok((coordinator, offsets))
+}
+
+/// False if the brokers report that the user lacks Read on the group or on one of the topics.
+async fn may_commit(
+    client: &Client,
+    coordinator: &PeerAddress,
+    group: &str,
+    offsets: &Offsets,
+) -> Result<bool, ClientError> {
+    let topics: BTreeSet<String> = offsets.keys().map(|it| it.0.clone()).collect();
+    let topics: Vec<String> = topics.into_iter().collect();
+    let mut request = metadata_request(Some(&topics));
+    request.include_topic_authorized_operations = true;
+    let topics = client.admin(request).await?.topics;
+    let mut operations = Vec::from_iter(topics.iter().map(|it| it.topic_authorized_operations));
+    // Each request reports only on groups of its own type, and older brokers lack the second.
+    let (names, include_authorized_operations) = (vec![group.to_owned()], true);
+    let classic = DescribeGroupsRequest { groups: names.clone(), include_authorized_operations };
+    if let Ok(response) = client.send(coordinator, classic).await {
+        operations.extend(response.groups.iter().map(|it| it.authorized_operations));
+    }
+    let consumer = ConsumerGroupDescribeRequest { group_ids: names, include_authorized_operations };
+    if let Ok(response) = client.send(coordinator, consumer).await {
+        operations.extend(response.groups.iter().map(|it| it.authorized_operations));
+    }
+    let read = 1_i32 << Operation::Read.code();
+    Ok(operations.into_iter().all(|bits| bits == i32::MIN || bits & read != 0))
 }
 
 fn check_count(partitions: usize) -> Result<(), SourceError> {
