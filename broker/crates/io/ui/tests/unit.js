@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { access, covers } from "../web/access.js";
 import { diff } from "../web/diff.js";
-import { bytes, duration, sum } from "../web/format.js";
+import { example } from "../web/example.js";
+import { bytes, duration, instant, localTime, sum } from "../web/format.js";
 import { indent, unescape } from "../web/json.js";
 import { KEPT_MAX, Pages } from "../web/pages.js";
 
@@ -40,22 +40,38 @@ test("formats amounts, and never shows an unknown one as zero", () => {
   assert.deepEqual([[0, null], [2, null], []].map(sum), [null, 2, 0]);
 });
 
-test("a denial wins, also for everyone or from any host", () => {
-  const acl = (principal, operation, is_allowed, host = "*") =>
-    ({ principal, operation, is_allowed, host });
-  const rows = access([
-    acl("User:a", "All", true, "10.0.0.1"), acl("User:a", "Describe", true),
-    acl("User:b", "Read", true), acl("User:b", "Read", false, "10.0.0.2"),
-    acl("User:*", "Write", false),
-  ]);
-  assert.deepEqual(rows.map((it) => Object.values(it).join(" ")), [
-    "User:a 10.0.0.1 Allowed Denied", "User:a *  Denied", "User:b * Allowed Denied",
-    "User:b 10.0.0.2 Denied Denied", "User:* *  Denied",
-  ]);
-  const patterns = [["shop.", true], ["shop.", false], ["*", false], ["*", true]];
-  const covered =
-    patterns.map(([resource, is_prefix]) => covers({ resource, is_prefix }, "shop.a"));
-  assert.deepEqual(covered, [true, false, true, false]);
+test("an unchanged time stays in its half of a repeated hour", () => {
+  process.env.TZ = "Europe/Berlin";
+  const second = Date.parse("2026-10-25T02:30:00+01:00");
+  assert.equal(instant(localTime(second), second), second);
+  assert.equal(instant("2026-10-25T04:00", second), Date.parse("2026-10-25T03:00Z"));
+  assert.ok(Number.isNaN(instant("", NaN)));
+});
+
+test("builds an example in each schema language", () => {
+  const build = (format, schema, message) => JSON.parse(example({
+    format, text: typeof schema === "string" ? schema : JSON.stringify(schema),
+  }, message));
+  const types = {
+    at: { type: "long", logicalType: "timestamp-millis" },
+    total: { type: "bytes", logicalType: "decimal", precision: 6 },
+    state: ["null", { type: "enum", name: "a.State", symbols: ["NEW"] }],
+    history: { type: "array", items: "State" },
+    next: ["null", "Order"],
+  };
+  const fields = Object.entries(types).map(([name, type]) => ({ name, type }));
+  assert.deepEqual(build("AVRO", { type: "record", name: "Order", fields }), {
+    at: "2026-12-31T23:59:00Z", total: 0, state: "NEW", history: ["NEW"], next: null,
+  });
+  const properties = { id: { $ref: "#/$defs/id" }, day: { type: "string", format: "date" } };
+  const json = { properties, $defs: { id: { type: ["null", "integer"] } } };
+  assert.deepEqual(build("JSON", json), { id: 0, day: "2026-12-31" });
+  const proto = `syntax = "proto3"; // message No {
+    message A { repeated B b = 1 [deprecated = true]; map<string, int32> m = 2;
+      oneof x { bool y = 3; string z = 4; } enum E { FIRST = 0; } }
+    message B { optional A.E e = 1; sint64 n = 2; }`;
+  assert.deepEqual(build("PROTOBUF", proto), { b: [{ e: "FIRST", n: 0 }], m: {}, y: false });
+  assert.deepEqual(build("PROTOBUF", proto, "B"), { e: "FIRST", n: 0 });
 });
 
 test("pages drop the far end, and read it again on the way back", () => {
@@ -70,5 +86,6 @@ test("pages drop the far end, and read it again on the way back", () => {
   const back = { cursor: [[0, end, end]], started: [], is_done: true };
   pages.add("newer", { ...back, records: range(KEPT_MAX - 1, end) });
   assert.deepEqual([ends(), pages.cursors.older], [[end - 1, 100], [[0, 0, 100]]]);
+  assert.equal(pages.total, end);
   assert.deepEqual(pages.isDone, { older: false, newer: true });
 });

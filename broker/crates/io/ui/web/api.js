@@ -23,6 +23,9 @@ let enabled;
 /** @type {(rejection: RequestError) => Promise<RequestError | undefined>} */
 let recover = async (rejection) => rejection;
 
+/** Whether the toolbar's Pause is on. */
+export const updates = { arePaused: false };
+
 export class RequestError extends Error {
   /** @param {string} message @param {number} status The HTTP status, or 0 without a response. */
   constructor(message, status) {

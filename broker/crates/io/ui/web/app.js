@@ -1,16 +1,17 @@
 // The entry point: polling, routing and the page frame.
 
 import {
-  adoptToken, clearDetails, features, loadCluster, onUnauthenticated, storage,
+  adoptToken, clearDetails, features, loadCluster, onUnauthenticated, storage, updates,
 } from "./api.js";
 import { byId, el, update } from "./dom.js";
 import { clock, compact } from "./format.js";
 import { record, totals } from "./history.js";
-import { leaveView, route } from "./router.js";
+import { enterView, route } from "./router.js";
 import { installSearch } from "./search.js";
 import {
   isSignedOut, loadSession, renewSession, session, sessionNotice, signInView, userMenu,
 } from "./session.js";
+import { forgetWrites } from "./submit.js";
 import { aclsView } from "./views/acls.js";
 import { createTopicView, resetView } from "./views/actions.js";
 import { backupsView } from "./views/backups.js";
@@ -52,7 +53,6 @@ let cluster;
 /** @type {import("./api.js").RequestError | undefined} */
 let failure;
 let updatedAt = 0;
-let isPaused = false;
 /** Ends the wait for the next poll. */
 let wake = () => {};
 
@@ -67,7 +67,7 @@ function view(data, [section, name, tab]) {
       return name ? topicView(data, name, tab) : topicsView(data);
     case "schemas": return name ? subjectView(name, tab) : schemasView(data);
     case "groups":
-      if (tab === "reset") return resetView(name);
+      if (tab === "reset") return resetView(data, name);
       return name === undefined ? groupsView(data) : groupView(data, name);
     case "connections": return connectionsView(name);
     case "connect": return connectView(data, name, tab);
@@ -117,7 +117,7 @@ function failureNotice() {
     403: "Access denied.",
     429: "Too many requests.",
   }[failure.status] ?? "Connection lost.";
-  const retry = failure.isTransient && !isPaused && " Retrying automatically.";
+  const retry = failure.isTransient && !updates.arePaused && " Retrying automatically.";
   const age = cluster && ` Showing data from ${clock(updatedAt)}.`;
   return notice("bad", title, [failure.message.replace(/\.?\s*$/, "."), retry, age]);
 }
@@ -161,7 +161,7 @@ function controls() {
     render();
   };
   const togglePause = () => {
-    isPaused = !isPaused;
+    updates.arePaused = !updates.arePaused;
     render();
     wake();
   };
@@ -169,8 +169,8 @@ function controls() {
   const state = failure ? badge("bad", problem) : cluster && badge("good", "Live");
   const title = `Switch to ${other} theme`;
   return [
-    isPaused ? badge("neutral", "Paused") : state,
-    el("button", isPaused ? [icon("resume"), "Resume"] : [icon("pause"), "Pause"], {
+    updates.arePaused ? badge("neutral", "Paused") : state,
+    el("button", updates.arePaused ? [icon("resume"), "Resume"] : [icon("pause"), "Pause"], {
       onclick: togglePause,
     }),
     el("button", icon("theme"), { title, "aria-label": title, onclick: switchTheme }),
@@ -179,11 +179,11 @@ function controls() {
 }
 
 async function poll() {
-  if (cluster && (isPaused || document.hidden)) return;
+  if (cluster && (updates.arePaused || document.hidden)) return;
   if (session === undefined) failure = await loadSession();
   if (session === undefined || isSignedOut()) return render();
   const { data, error } = await loadCluster();
-  if (isSignedOut() || cluster && isPaused) return;
+  if (isSignedOut() || cluster && updates.arePaused) return;
   failure = error;
   if (data) {
     [cluster, updatedAt] = [data, Date.now()];
@@ -203,13 +203,16 @@ async function pollForever() {
 }
 
 adoptToken();
+enterView({ forget: true });
 onUnauthenticated(renewSession);
 installSearch(() => cluster);
 byId("skip").onclick = () => byId("main").focus();
 addEventListener("redraw", render);
+addEventListener("written", () => wake());
 addEventListener("signedout", () => {
   cluster = undefined;
-  leaveView();
+  enterView({ forget: true });
+  forgetWrites();
   clearDetails();
   render();
 });
@@ -219,13 +222,13 @@ document.addEventListener("visibilitychange", () => wake());
 addEventListener("hashchange", () => {
   if (adoptToken()) wake();
   const previous = document.title;
-  leaveView();
+  const isRestored = enterView();
   clearDetails();
   render();
   // Switching between the tabs of one page keeps the focus and the scroll position.
   if (document.title === previous) return;
   byId("main").focus({ preventScroll: true });
-  scrollTo(0, 0);
+  if (!isRestored) scrollTo(0, 0);
 });
 render();
 pollForever();

@@ -47,6 +47,15 @@ export const dateTime = known((ms) => {
 export const localTime = (ms) =>
   new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 
+/**
+ * Parses a local time. One that still shows `previous` keeps it, because the hour before the end of
+ * daylight saving time occurs twice.
+ * @param {string} text
+ * @param {number} previous
+ */
+export const instant = (text, previous) =>
+  !Number.isNaN(previous) && text === localTime(previous) ? previous : Date.parse(text);
+
 /** @param {number} number @param {string} noun */
 export const count = (number, noun) => `${integer(number)} ${noun}${number === 1 ? "" : "s"}`;
 

@@ -13,10 +13,22 @@ export const position = ({ partition, offset }) => `${partition} ${offset}`;
 export class Pages {
   /** @type {KafkaRecord[]} Newest first. */
   records = [];
+  /** The distinct records found, including those that were dropped. */
+  total = 0;
   /** @type {Record<Direction, Slice["cursor"]>} */
   cursors = { older: [], newer: [] };
   /** Whether the last slice in each direction found nothing left to read. */
   isDone = { older: false, newer: false };
+  /** @type {Map<number, number>} The offset at which each partition was started. */
+  origins = new Map();
+  /** @type {Map<number, [number, number]>} The lowest and highest offset found, by partition. */
+  #found = new Map();
+
+  /** With `isBounded`, the records before the origins are out of reach. */
+  constructor({ isBounded = false, startsAtTime = false } = {}) {
+    this.isBounded = this.isDone.older = isBounded;
+    this.startsAtTime = startsAtTime;
+  }
 
   /**
    * Drops the records at the other end if there are too many, and rewinds that cursor to them.
@@ -28,8 +40,18 @@ export class Pages {
     const ranges = new Map(this.cursors[behind].map((it) => [it[0], it]));
     for (const [partition, offset] of slice.started) {
       if (ranges.has(partition)) continue;
-      ranges.set(partition, [partition, behind === "older" ? 0 : offset, offset]);
+      const isOpen = behind === "older" && !this.isBounded;
+      ranges.set(partition, [partition, isOpen ? 0 : offset, offset]);
+      this.origins.set(partition, offset);
     }
+    // A start time can exclude the first offsets that were read. The way back must include them.
+    const mayExclude = this.startsAtTime && behind === "older" && !this.isBounded;
+    for (const [partition, next] of mayExclude ? slice.cursor : []) {
+      const range = ranges.get(partition);
+      if (!range || this.#found.has(partition)) continue;
+      range[2] = slice.records.find((it) => it.partition === partition)?.offset ?? next;
+    }
+    slice.records.forEach((it) => this.#count(it));
     const all = new Map([...this.records, ...slice.records].map((it) => [position(it), it]));
     this.records = sort([...all.values()]);
     const excess = Math.max(this.records.length - KEPT_MAX, 0);
@@ -43,6 +65,13 @@ export class Pages {
     this.cursors[behind] = [...ranges.values()];
     this.cursors[direction] = slice.cursor;
     this.isDone[direction] = slice.is_done;
+  }
+
+  /** The matches of a partition arrive without gaps. @param {KafkaRecord} record */
+  #count({ partition, offset }) {
+    const [low, high] = this.#found.get(partition) ?? [Infinity, -Infinity];
+    if (offset < low || offset > high) this.total += 1;
+    this.#found.set(partition, [Math.min(low, offset), Math.max(high, offset)]);
   }
 }
 

@@ -6,6 +6,7 @@ interface Routes {
   "brokers/{broker}/configs": { body: null; response: Array<EffectiveConfig> };
   "topics/{topic}/partitions": { body: null; response: Array<Partition> };
   "topics/{topic}/configs": { body: null; response: Array<EffectiveConfig> };
+  "topics/{topic}/access": { body: null; response: Listing<TopicAccess> };
   "topics/{topic}/records": { body: null; response: NewestRecords };
   "topics/{topic}/record": { body: null; response: KafkaRecord };
   "topics/{topic}/scan": { body: ScanRequest; response: Slice };
@@ -94,7 +95,7 @@ type ReplicaDamage = { broker: number, is_damaged: boolean, is_lost: boolean, re
 
 type ResendPlan = { letter: RecordLocation, topic: string, partition: number, checksum: number, };
 
-type ResendPreview = { plan: ResendPlan, key: Part | null, value: Part | null, headers: number, note: string, };
+type ResendPreview = { plan: ResendPlan, key: Part | null, value: Part | null, headers: Array<[Excerpt, Excerpt | null]>, headers_left_out: number, note: string, };
 
 type ResendRequest = { letter: RecordLocation, topic: string | null, partition: number | null, };
 
@@ -102,11 +103,11 @@ type ResetOutcome = { partitions: number, };
 
 type ResetPlan = { group: string, changes: Array<Change>, };
 
-type ResetPreview = { plan: ResetPlan, notes: Array<string>, };
+type ResetPreview = { plan: ResetPlan, notes: Array<string>, warning: string | null, };
 
 type ResetRequest = { group: string, topic: string | null, partition: number | null, to: string | null, shift: number | null, };
 
-type ScanRequest = { start: Start, backward: boolean, stop: number | null, partition: number | null, filter: Filter, follow: boolean, cursor: Array<[number, number, number]>, topic: InitialTopic | null, window: number | null, };
+type ScanRequest = { start: Start, backward: boolean, stop: number | null, partition: number | null, filter: Filter, uncommitted: boolean, count: number | null, follow: boolean, cursor: Array<[number, number, number]>, topic: InitialTopic | null, window: number | null, };
 
 type Scope = { describes_cluster: boolean, describes_configs: boolean, is_unrestricted: boolean, has_tenant: boolean, };
 
@@ -114,7 +115,7 @@ type Section = "offsets" | "sizes" | "groups" | "moves" | "status" | "quorum";
 
 type Skipped = { partition: number, offsets: { start: number, end: number, }, reason: string, };
 
-type Slice = { records: Array<KafkaRecord>, is_settled: boolean, scanned: number, undecoded: number, first_undecoded: [number, number] | null, has_field: boolean | null, problem: string | null, started: Array<[number, number]>, cursor: Array<[number, number, number]>, topic: InitialTopic, window: number, bytes: number, advanced: number, remaining: number, is_done: boolean, skipped: Array<Skipped>, unavailable: Array<[number, string]>, throttle_ms: number, };
+type Slice = { records: Array<KafkaRecord>, is_settled: boolean, scanned: number, undecoded: number, first_undecoded: [number, number] | null, has_field: boolean | null, problem: string | null, started: Array<[number, number]>, cursor: Array<[number, number, number]>, topic: InitialTopic, window: number, bytes: number, advanced: number, remaining: number, is_done: boolean, skipped: Array<Skipped>, unavailable: Array<[number, string]>, held: Array<number>, throttle_ms: number, };
 
 type Start = "earliest" | "latest" | { "offset": number } | { "time": number };
 
@@ -127,6 +128,8 @@ type SubjectSummary = { name: string, latest: VersionSummary | null, };
 type Tenant = { name: string, usage: Array<Usage>, };
 
 type Topic = { name: string, is_internal: boolean, replication_factor: number | null, records: number | null, bytes: number | null, record_rate: number | null, byte_rate: number | null, partitions: number, offline: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
+
+type TopicAccess = { principal: string, host: string, read: boolean | null, write: boolean | null, };
 
 type TopicOutcome = { topic: string, } | { yaml: string, unvalidated: string | null, };
 

@@ -1,8 +1,7 @@
-// Runs searches and downloads as series of short requests (see src/scan.rs).
+// Runs searches as series of short requests (see src/scan.rs).
 
-import { get, post } from "./api.js";
+import { post, updates } from "./api.js";
 import { redraw } from "./dom.js";
-import { download } from "./forms.js";
 import { KEPT_MAX, Pages } from "./pages.js";
 import { viewSignal } from "./router.js";
 
@@ -15,16 +14,17 @@ import { viewSignal } from "./router.js";
  * @property {number | null} stop
  * @property {number | null} partition
  * @property {Filter} filter
+ * @property {boolean} uncommitted
  * @property {boolean} isLive
  */
 
 /** A search pauses when it has used any of these. Only the bytes limit following. */
 const BUDGET = { bytes: 2 ** 30, ms: 60_000, matches: 50 };
 export const SKIPPED_MAX = 100;
-const DOWNLOAD_CHARS_MAX = 2 ** 28;
-const PAUSE_MS = 1000;
+export const PAUSE_MS = 1000;
+const RESUME_MS = 200;
 /** Consecutive attempts without progress. Enough for a broker to restart. */
-const ATTEMPTS_MAX = 15;
+export const ATTEMPTS_MAX = 15;
 
 /** @param {KafkaRecord} record */
 export const parts = (record) => [record.key, record.value, ...record.headers.flat()];
@@ -40,13 +40,19 @@ export const isTruncated = (record) =>
 const isPage = (found, { is_settled, unavailable }) =>
   found >= (is_settled || unavailable.length ? BUDGET.matches : KEPT_MAX / 2);
 
+/** @param {ScanQuery} query */
+const startTime = ({ start }) => typeof start === "object" && "time" in start ? start.time : null;
+
 export class Scan {
   /** @type {"running" | "done" | "cancelled" | "full" | "spent" | "stalled"} */
   state = "running";
-  pages = new Pages();
   totals = { matches: 0, scanned: 0, bytes: 0, advanced: 0, undecoded: 0 };
   /** @type {Map<string, Skipped>} */
   skipped = new Map();
+  /** @type {Set<number>} The partitions in which an open transaction hides records. */
+  held = new Set();
+  /** Whether the user has loaded records that precede the start. */
+  hasLeftStart = false;
   /** @type {[number, number] | null} */
   firstUndecoded = null;
   /** @type {boolean | null} Whether any record had the field of the filter. */
@@ -66,7 +72,18 @@ export class Scan {
     this.topic = topic;
     this.query = query;
     this.direction = query.direction;
+    this.pages = new Pages({
+      isBounded: query.direction === "newer" && query.stop !== null,
+      startsAtTime: startTime(query) !== null,
+    });
     this.isSearch = Object.values(query.filter).some(Boolean);
+  }
+
+  /** Whether the pages hold all records of the query, and no others. */
+  get isComplete() {
+    const { query, pages: { isDone, records, total } } = this;
+    const isExact = !this.hasLeftStart && !this.skipped.size && !this.totals.undecoded;
+    return !query.isLive && isDone[query.direction] && total === records.length && isExact;
   }
 
   cancel() {
@@ -79,18 +96,22 @@ export class Scan {
     this.#controller.abort();
     this.#controller = new AbortController();
     Object.assign(this, { direction, state: "running", error: undefined, runs: this.runs + 1 });
-    const signal = AbortSignal.any([this.#controller.signal, viewSignal()]);
+    const { signal } = this.#controller;
+    // Back restores the view, and the user can then continue.
+    viewSignal().addEventListener("abort", () => this.state === "running" && this.cancel(), {
+      signal,
+    });
     const { totals, topic } = this;
     const before = { ...totals, ms: Date.now() };
     const isLive = this.query.isLive && direction === "newer";
-    const hasStop = this.query.stop !== null && direction === this.query.direction;
-    let follow = direction === "newer" && this.runs > 1 && !hasStop;
+    let follow = direction === "newer" && this.runs > 1 && !this.pages.isBounded;
     for (let idle = 0; !signal.aborted; follow = false) {
-      const body = this.#request(follow || isLive, hasStop);
-      const request = () => post("topics/{topic}/scan", body, { topic }, signal);
-      const { data, error } = await retry(request, signal);
+      const body = this.#request(follow || isLive);
+      const { data, error } = await readSlice(topic, body, signal);
+      while (isLive && updates.arePaused && !signal.aborted) await sleep(RESUME_MS);
       if (signal.aborted) return;
       this.error = error;
+      if (body.follow && data) this.held.clear();
       if (data) this.#add(data);
       idle = data?.advanced || data?.is_done || data?.throttle_ms ? 0 : idle + 1;
       const found = totals.matches - before.matches;
@@ -101,7 +122,7 @@ export class Scan {
       else if (!isLive && isPage(found, data)) this.state = "full";
       if (["done", "full"].includes(this.state)) this.#turnBack();
       redraw();
-      if (!data || this.state !== "running") return;
+      if (!data || this.state !== "running") return this.#controller.abort();
       await sleep(Math.max(data.throttle_ms, data.is_done || idle ? PAUSE_MS : 0));
     }
   }
@@ -114,12 +135,12 @@ export class Scan {
     this.state = isLive ? "cancelled" : this.pages.isDone[direction] ? "done" : "full";
   }
 
-  /** @param {boolean} follow @param {boolean} hasStop @returns {Partial<ScanRequest>} */
-  #request(follow, hasStop) {
-    const { start, stop, partition, filter } = this.query;
+  /** @param {boolean} follow @returns {Partial<ScanRequest>} */
+  #request(follow) {
     return {
-      start, partition, filter, follow,
-      stop: hasStop ? stop : null,
+      ...firstRequest(this.query),
+      ...this.#bounds(),
+      follow,
       backward: this.direction === "older",
       cursor: this.pages.cursors[this.direction],
       topic: this.last?.topic,
@@ -127,11 +148,27 @@ export class Scan {
     };
   }
 
+  /**
+   * A window applies in both directions. Without a stop, the user may page past the start.
+   * @returns {Pick<ScanRequest, "start" | "stop">}
+   */
+  #bounds() {
+    const { start, stop, direction } = this.query;
+    const time = startTime(this.query);
+    if (this.direction === direction) {
+      return { start: time !== null && this.hasLeftStart ? "earliest" : start, stop };
+    }
+    if (stop !== null) return { start: { time: stop }, stop: time };
+    return { start: time === null ? start : "latest", stop };
+  }
+
   /** @param {Slice} slice */
   #add(slice) {
     this.last = slice;
     if (this.direction === this.query.direction) this.remaining = slice.remaining;
     this.pages.add(this.direction, slice);
+    this.hasLeftStart ||= slice.records.some((it) => this.#precedesStart(it));
+    for (const partition of slice.held) this.held.add(partition);
     this.totals.matches += slice.records.length;
     for (const name of /** @type {const} */ (["scanned", "bytes", "advanced", "undecoded"])) {
       this.totals[name] += slice[name];
@@ -142,63 +179,26 @@ export class Scan {
     this.firstUndecoded ??= slice.first_undecoded;
     if (!this.hasField) this.hasField = slice.has_field ?? this.hasField;
   }
-}
 
-/**
- * Saves records as JSON Lines, after reading the truncated ones in full.
- * @param {string} topic
- * @param {KafkaRecord[]} records
- * @param {AbortSignal} signal
- * @returns {Promise<number>} How many records remain truncated.
- */
-export async function downloadRecords(topic, records, signal) {
-  const lines = [];
-  let [size, truncated] = [0, 0];
-  for (let record of records) {
-    if (isTruncated(record) && size < DOWNLOAD_CHARS_MAX) {
-      /** @type {import("./api.js").Parameters} */
-      const at = { topic, partition: record.partition, offset: record.offset };
-      const whole = await retry(() => get("topics/{topic}/record", at, signal), signal);
-      if (signal.aborted) return 0;
-      record = whole.data ?? record;
-    }
-    const line = jsonLine(topic, record);
-    lines.push(line);
-    size += line.length;
-    if (isTruncated(record)) truncated += 1;
+  /** @param {KafkaRecord} record */
+  #precedesStart({ partition, offset, timestamp_ms }) {
+    const { start, isLive } = this.query;
+    if (isLive) return offset < (this.pages.origins.get(partition) ?? 0);
+    if (typeof start === "string") return false;
+    return "time" in start ? timestamp_ms < start.time : offset < start.offset;
   }
-  download(`${topic}.jsonl`, lines);
-  return truncated;
 }
 
-/**
- * Keys and values stay strings, so that no reader rounds their numbers.
- * @param {string} topic
- * @param {KafkaRecord} record
- */
-export function jsonLine(topic, record) {
-  /** @param {string} name @param {Part | null} part */
-  const fields = (name, part) => ({
-    [name]: part?.text ?? null,
-    [`${name}_encoding`]: part?.is_hex ? "hex" : undefined,
-    [`${name}_schema_id`]: part?.schema_id,
-    [`${name}_error`]: part?.error,
-  });
-  const json = JSON.stringify({
-    topic,
-    partition: record.partition,
-    offset: record.offset,
-    transaction: record.transaction,
-    ...fields("key", record.key),
-    ...fields("value", record.value),
-    headers: record.headers.map(([k, v]) => ({ ...fields("key", k), ...fields("value", v) })),
-    is_truncated: isTruncated(record) || undefined,
-  });
-  return `${json.slice(0, -1)},"timestamp_ms":${record.exact_timestamp ?? record.timestamp_ms}}\n`;
-}
+/** The first request of a query. @param {ScanQuery} query @returns {Partial<ScanRequest>} */
+export const firstRequest = ({ start, stop, direction, partition, filter, uncommitted }) =>
+  ({ start, stop, backward: direction === "older", partition, filter, uncommitted });
+
+/** @param {string} topic @param {Partial<ScanRequest>} body @param {AbortSignal} signal */
+export const readSlice = (topic, body, signal) =>
+  retry(() => post("topics/{topic}/scan", body, { topic }, signal), signal);
 
 /** @template T @param {() => Promise<Loaded<T>>} request @param {AbortSignal} signal */
-async function retry(request, signal) {
+export async function retry(request, signal) {
   for (let attempt = 1; ; attempt += 1) {
     const loaded = await request();
     if (!loaded.error?.isTransient || signal.aborted || attempt === ATTEMPTS_MAX) return loaded;
@@ -207,4 +207,4 @@ async function retry(request, signal) {
 }
 
 /** @param {number} ms */
-const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));

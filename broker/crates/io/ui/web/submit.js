@@ -1,6 +1,6 @@
 // Previews and submits the forms of actions. A URL opens a form, but never submits it.
 
-import { post } from "./api.js";
+import { RequestError, post } from "./api.js";
 import { el, redraw } from "./dom.js";
 import { schemaType } from "./format.js";
 import { form, submitButton } from "./forms.js";
@@ -10,14 +10,20 @@ import { chip, codeBlock, errorNotice, href, link, live, notice, text } from "./
 
 /** @import { Loaded } from "./api.js" */
 /** @typedef {Record<string, string>} Fields */
-/** @template T @typedef {Loaded<T> & { isBusy?: boolean, input?: string }} Call */
+/** @template T @typedef {Loaded<T> & { isBusy?: boolean, input?: string, shown?: string }} Call */
 /** @typedef {{ fields: Fields, preview: Call<any>, write: Call<any> }} State */
 /** @typedef {"actions/produce" | "actions/resend" | "actions/reset-offsets"} Previewed */
 /** @template {Previewed} A @typedef {Routes[`${A}/preview`]["response"]} PreviewOf */
 
 /** After any other failure, a write may have been applied. */
 const REJECTED = [400, 401, 403, 404, 413, 429];
+/** The writes that other pages mention. */
+const REMEMBERED = ["actions/resend", "actions/create-topic"];
+const WRITES_MAX = 1000;
 export const PARTITION = { type: "number", min: 0, max: 2 ** 31 - 1, placeholder: "Automatic" };
+
+/** @type {{ route: string, body: any, data: any, time: number }[]} Of this tab, oldest first. */
+let writes = [];
 
 /**
  * A form whose effect is shown first, and can be applied once while the fields are unchanged.
@@ -29,17 +35,20 @@ export const PARTITION = { type: "number", min: 0, max: 2 ** 31 - 1, placeholder
  * @param {Content} [options.inputs] Above `controls`, which share a row with the button.
  * @param {Content} options.controls
  * @param {Partial<Routes[`${A}/preview`]["body"]>} options.request
+ * @param {string} [options.problem] Why the request must not be sent.
  * @param {(preview: PreviewOf<A>) => Content} options.details
  * @param {(preview: PreviewOf<A>) => [label: string, request: Routes[A]["body"]]} options.plan
  * @param {(result: Routes[A]["response"]) => Content} options.done
  */
 export function withPreview(action, { preview, write }, options) {
-  const { label, inputs, controls, request, details, plan, done } = options;
+  const { label, inputs, controls, request, problem, details, plan, done } = options;
   const data = current(preview, request);
+  // A success lasts until the next edit, even if the form was edited during the write.
+  if (write.data) write.shown ??= JSON.stringify(request);
   const isBusy = preview.isBusy || write.isBusy;
   const load = () => {
-    write.data = write.error = undefined;
-    send(preview, `${action}/preview`, request);
+    write.data = write.error = write.shown = undefined;
+    send(preview, `${action}/preview`, request, problem);
   };
   const apply = () => {
     if (!write.isBusy && !write.data && !write.error) send(write, action, plan(data)[1]);
@@ -59,7 +68,7 @@ export function withPreview(action, { preview, write }, options) {
       write.isBusy && el("p.muted", "Applying…"),
       failure(preview, false),
       failure(write, true),
-      write.data && done(write.data),
+      write.shown === JSON.stringify(request) && done(write.data),
     ]),
   ]);
 }
@@ -74,18 +83,37 @@ export const formState = (key, fields) =>
  * @param {Call<unknown>} call
  * @param {R} route
  * @param {Partial<Routes[R]["body"]>} body
+ * @param {string} [problem] Fails the call without a request.
  */
-export async function send(call, route, body) {
+export async function send(call, route, body, problem) {
   if (call.isBusy) return;
   const visit = viewSignal();
   call.data = call.error = undefined;
   Object.assign(call, { isBusy: true, input: JSON.stringify(body) });
   redraw();
-  Object.assign(call, await post(route, body), { isBusy: false });
+  const reply = problem ? { error: new RequestError(problem, 400) } : await post(route, body);
+  Object.assign(call, reply, { isBusy: false });
+  if (call.data && REMEMBERED.includes(route)) {
+    writes = [...writes, { route, body, data: call.data, time: Date.now() }].slice(-WRITES_MAX);
+    dispatchEvent(new Event("written"));
+  }
   redraw();
   // A user who does not see the outcome would submit again.
   const outcome = [...document.querySelectorAll("form ~ [role=status] > p")].at(-1);
   if (!visit.aborted) outcome?.scrollIntoView({ block: "nearest" });
+}
+
+/**
+ * @template {keyof Routes} R
+ * @param {R} route
+ * @param {(body: Routes[R]["body"]) => boolean} isWanted
+ * @returns {{ data: Routes[R]["response"], time: number } | undefined}
+ */
+export const lastWrite = (route, isWanted) =>
+  writes.findLast((it) => it.route === route && isWanted(it.body));
+
+export function forgetWrites() {
+  writes = [];
 }
 
 /**
@@ -109,9 +137,9 @@ export const disabled = (action) =>
   notice("neutral", "This action is off.", `An administrator can enable ${action}.`);
 
 /** @param {Written} result */
-export function written({ topic, partition, offset }) {
+export function written({ topic, partition, offset }, title = "Record written.") {
   const url = withParams(href("topics", topic, "record"), { partition, offset });
-  return notice("good", "Record written.", offset < 0
+  return notice("good", title, offset < 0
     ? link("topics", topic)
     : el("a", `${topic}, partition ${partition}, offset ${offset}`, { href: url }));
 }
@@ -142,3 +170,14 @@ export const pairs = (all) => all.split("\n").filter((line) => line.trim()).map(
   const at = line.indexOf("=");
   return at < 0 ? [line.trim(), null] : [line.slice(0, at).trim(), line.slice(at + 1)];
 });
+
+/**
+ * Describes the first of the `pairs` that is not `name=value`, such as HTTP's `name: value`.
+ * @param {[string, string | null][]} all
+ * @param {boolean} needsValue
+ */
+export function pairProblem(all, needsValue) {
+  const wrong = all.find(([name, value]) =>
+    value === null ? needsValue || name.includes(":") : /:\s/.test(name));
+  return wrong && `Write "${wrong[0]}" as name=value.`;
+}

@@ -45,7 +45,7 @@ const COLLATOR = new Intl.Collator("en", { numeric: true });
  */
 export function table(label, rows, columns, { filterBy, controls, ifEmpty, expansion } = {}) {
   const state = readState(label);
-  const needle = state.filter.trim().toLowerCase();
+  const needle = needleOf(label);
   const matches = rows.filter((row) =>
     !needle || filterBy?.(row, needle).toLowerCase().includes(needle));
   const value = columns.find((column) => column.title === state.sort)?.value;
@@ -65,6 +65,9 @@ export function table(label, rows, columns, { filterBy, controls, ifEmpty, expan
     matches.length > page.length && pager(matches.length, state),
   ];
 }
+
+/** What a table's filter looks for, in lower case. @param {string} label */
+export const needleOf = (label) => readState(label).filter.trim().toLowerCase();
 
 /** Unknown values sort lowest. @param {unknown} a @param {unknown} b */
 function compare(a, b) {

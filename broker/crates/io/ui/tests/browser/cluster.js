@@ -105,6 +105,18 @@ test("explains what ACLs deny", async () => {
   });
 });
 
+test("denies a reset at its preview", async () => {
+  cli("group reset watched --topic orders --to end");
+  cli("acl create alice --on group:watched --operation describe");
+  const { match } = await startUi("--properties", alice, "--actions", "reset-offsets");
+  await withPage(match, async (page) => {
+    await see(page, "h1", "Overview");
+    await visit(page, "#/groups/watched/reset");
+    await page.getByRole("button", { name: "Preview" }).click();
+    await see(page, ".notice", "Read on the group and its topics");
+  });
+});
+
 test("shows the progress of a move", () => withPage(url, async (page) => {
   cli("topic create archive -p 1 -r 1");
   cli("partition move archive -p 0 --to 2");

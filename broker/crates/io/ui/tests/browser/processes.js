@@ -44,7 +44,8 @@ export function start(program, args, pattern, log) {
 /** Returns a function that runs a CLI command, given as a line or a list of arguments. */
 export const cliFor = (bootstrap, ...flags) => (command, input = "") => {
   const args = [...flags, ...Array.isArray(command) ? command : command.split(" ")];
-  return execFileSync(CLI, ["-b", bootstrap, ...args], { input, stdio: "pipe", timeout: 120_000 });
+  const options = { input, stdio: "pipe", timeout: 120_000, maxBuffer: 2 ** 26 };
+  return execFileSync(CLI, ["-b", bootstrap, ...args], options);
 };
 
 export const startUi = (...args) => start(CLI, ["ui", "--port", "0", ...args], /http:\S+(?=\n)/);

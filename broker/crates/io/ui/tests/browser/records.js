@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { after, test } from "node:test";
 
 import { audit, closeBrowser, follow, see, visit, withPage } from "./page.js";
-import { freePorts, start, startUi, startWithRegistry, stopAll } from "./processes.js";
+import { CLI, freePorts, start, startUi, startWithRegistry, stopAll } from "./processes.js";
 
 const STATUS = "[role=status]";
 const ROW = "tr.line-row";
@@ -16,7 +16,7 @@ const START_MS = Math.floor(Date.now() / 60_000 - 60 - ORDERS) * 60_000;
 
 const [port, pagePort, registryPort] = await freePorts(3);
 const { bootstrap, registry, cli } = await startWithRegistry(port, pagePort, registryPort);
-const actions = ["--actions", "produce,resend,reset-offsets"];
+const actions = ["--actions", "produce,resend,reset-offsets,create-topic"];
 const { match: url } = await startUi("-b", bootstrap, "--registry", registry, ...actions);
 
 /** As Python's `json.dumps` writes it, with a `Long` key and a tracing header. */
@@ -46,6 +46,7 @@ cli("produce changes --encode", '{"after": {"email": "ana@example.com"}}');
 cli("produce letters --json", JSON.stringify({
   valueBase64: Buffer.from("\0\0\0\0\x01\x02\x02\x1eana@example.com").toString("base64"),
   headers: [
+    { name: "traceparent", value: "kept" },
     { name: "kafka_dlt-original-topic", value: "changes" },
     { name: "kafka_dlt-exception-stacktrace", value: "at com.shop.Orders.handle()\n".repeat(80) },
   ],
@@ -96,14 +97,26 @@ test("fills the screen with the newest records, and pages back", () =>
       await button(page, "Load older").click();
       await expectOrders(page, 239, last);
     }
+    await page.getByTitle("Open offset").last().click();
+    await follow(page, "Open as page");
+    await see(page, "h1", "Record in orders");
+    await page.goBack();
+    await expectOrders(page, 239, 0);
+    await page.setViewportSize({ width: 1280, height: 800 });
+    const { width } = await page.getByRole("columnheader", { name: "Value" }).first().boundingBox();
+    assert.ok(width >= 440, `the value column has ${width} px`);
   }));
 
-test("starts and stops at a time, and pages both ways", () => {
+test("stays within two times, and pages both ways from one", () => {
   const [time, stop] = [100, 110].map((id) => new Date(timeOf(id)).toJSON());
   return open(`topics/orders/records?start=time&time=${time}&stop=${stop}`, async (page) => {
     await expectOrders(page, 100, 110);
+    assert.equal(await button(page, "Load older").getAttribute("aria-disabled"), "true");
+    await visit(page, `#/topics/orders/records?start=time&time=${time}`);
+    await expectOrders(page, 100, 199);
     await button(page, "Load older").click();
-    await expectOrders(page, 0, 110);
+    await expectOrders(page, 0, 199);
+    await see(page, STATUS, "You have loaded records from before the start.");
     await visit(page, `#/topics/orders/records?stop=${new Date(timeOf(230)).toJSON()}`);
     await expectOrders(page, 239, 230);
   });
@@ -134,7 +147,15 @@ test("finds records, and opens them in place", () => open("topics/orders", async
 test("produces and resends with the topic's schema", () =>
   open("topics/changes/produce", async (page) => {
     assert.equal(await field(page, "Value format").inputValue(), "schema");
-    await field(page, "Value").fill('{"after": null}');
+    await button(page, "Insert example value").click();
+    await field(page, "Headers").fill("content-type: application/json");
+    await button(page, "Preview").click();
+    await see(page, STATUS, "as name=value");
+    await field(page, "Headers").fill("");
+    await follow(page, "Records");
+    await see(page, ROW, "ana@example.com");
+    await page.goBack();
+    assert.match(await field(page, "Value").inputValue(), /"email": "text"/);
     await field(page, "Value format").selectOption("text");
     await button(page, "Preview").click();
     await see(page, ".notice", "Consumers may fail to decode this.");
@@ -146,11 +167,33 @@ test("produces and resends with the topic's schema", () =>
     await visit(page, "#/topics/letters");
     assert.ok((await page.locator(ROW).boundingBox()).height < 40);
     await page.getByTitle("Open offset").click();
+    assert.ok((await page.locator("td > details").boundingBox()).height < 100);
     await button(page, "Preview").click();
     await see(page, "section:has(form) pre", "ana@example.com");
+    const kept = page.getByRole("table", { name: "headers to send" }).locator("tbody tr");
+    assert.deepEqual(await kept.allTextContents(), ["traceparentkept"]);
+    await audit(page, "resend");
     await button(page, /^Resend to changes/).click();
     await see(page, STATUS, "Record written.");
+    await follow(page, "Open as page");
+    await see(page, ".notice", "You already resent this record");
   }));
+
+test("creates a topic once", () => open("create-topic", async (page) => {
+  await field(page, "Name").fill("returns");
+  await field(page, "Configs").fill("retention.ms");
+  await button(page, "Create topic").click();
+  await see(page, STATUS, 'Write "retention.ms" as name=value.');
+  await field(page, "Configs").fill("");
+  await button(page, "Pause").click();
+  await button(page, "Create topic").click();
+  await see(page, STATUS, "Topic created.");
+  assert.equal(await button(page, "Create topic").getAttribute("aria-disabled"), "true");
+  await follow(page, "returns");
+  await see(page, ".empty", "Loading…");
+  await button(page, "Resume").click();
+  await see(page, ".facts", "Partitions");
+}));
 
 test("explains lag with the numbers of the CLI", async () => {
   cli("group reset billing --topic orders -p 0 --to 75");
@@ -162,6 +205,7 @@ test("explains lag with the numbers of the CLI", async () => {
     await see(page, "tr", /orders051 h \d+ min7580biller.*Offset 75/);
     await see(page, "tr", /orders170.*20 deleted unread1080biller.*Offset 30/);
     await see(page, "tr", /orders2up to 80–None80biller.*Offset 0/);
+    await see(page, "[aria-label=partitions] tbody tr:first-child", /^orders170/);
     const { groups: [{ lag }] } = JSON.parse(cli("group describe billing --output json"));
     await see(page, ".facts", `Lag≥ ${lag}`);
     await audit(page, "group-lag");
@@ -179,4 +223,29 @@ test("resets to a local time", () => open("groups/audit/reset?topic=orders", asy
   await button(page, "Preview").click();
   await see(page, "p", "The first records from");
   assert.equal(await page.getByText("Repeats 2 offsets").count(), 3);
+  await field(page, "Local time").fill(`${new Date().getFullYear() + 2}-01-01T00:00`);
+  cli("group reset audit --to start --verify-wait 0");
+  await button(page, "Preview").click();
+  await see(page, ".notice", "The time is after the last record in 3 of 3 partitions");
 }));
+
+test("warns if a consumer outside the group overwrites a reset", async () => {
+  const commit = (to) => cli(`group reset copier --topic orders:0 --to ${to} --verify-wait 0`);
+  commit(50);
+  await open("groups/copier/reset", async (page) => {
+    await field(page, "Reset to").selectOption("shift");
+    await button(page, "Preview").click();
+    await button(page, "Reset 1 partition").click();
+    await see(page, STATUS, "Offsets reset.");
+    commit(50);
+    await see(page, STATUS, "A consumer has overwritten the reset in 1 partition.");
+    await field(page, "Records").fill("2");
+    assert.doesNotMatch(await page.innerText("main"), /Offsets reset|overwritten/);
+  });
+  const reset = `-b ${bootstrap} group reset copier --to 7 --verify-wait 60`.split(" ");
+  const warned = start(CLI, reset, /the reset may be lost.*orders-0 from 7 to 50/);
+  const offsets = () => String(cli("group reset copier --shift 0 --dry-run --csv"));
+  for (let tries = 0; !offsets().includes("orders,0,7"); tries++) assert.ok(tries < 500);
+  commit(50);
+  await warned;
+});

@@ -1,18 +1,26 @@
 // The forms that resend a record, reset offsets and create a topic.
 
-import { can, features } from "../api.js";
+import { can, detail, features } from "../api.js";
 import { el } from "../dom.js";
-import { count, dateTime } from "../format.js";
+import { clock, count, dateTime } from "../format.js";
 import {
   button, download, form, selectField, submitButton, textArea, textField, timeField,
 } from "../forms.js";
 import { params } from "../router.js";
 import {
-  PARTITION, current, disabled, failure, formState, number, pairs, recordPreview, send, withPreview,
-  written,
+  PARTITION, current, disabled, failure, formState, lastWrite, number, pairProblem, pairs,
+  recordPreview, send, withPreview, written,
 } from "../submit.js";
 import { table } from "../table.js";
 import { card, codeBlock, heading, link, live, notice, text } from "../widgets.js";
+import { headersCard } from "./headers.js";
+
+/** How long a new topic may be missing from the brokers' snapshots. */
+const APPEARS_MS = 15_000;
+const STOP_ASSIGNED = "Consumers that use assign() are not members: stop them, and then reset.";
+
+/** @type {WeakMap<Change[], number>} When each plan was applied. */
+const resets = new WeakMap();
 
 /** @param {string} topic @param {{ partition: number, offset: number }} record */
 export function resendCard(topic, record) {
@@ -20,8 +28,11 @@ export function resendCard(topic, record) {
   const { partition, offset } = record;
   const state = formState(`resend ${partition} ${offset}`, { topic: "", partition: "" });
   const { fields } = state;
+  const sent = !state.write.data && lastWrite("actions/resend", ({ letter }) =>
+    letter.topic === topic && letter.partition === partition && letter.offset === offset);
   return card("Resend", withPreview("actions/resend", state, {
     label: "Resend this record",
+    inputs: sent && written(sent.data, `You already resent this record at ${clock(sent.time)}.`),
     controls: [
       textField("Target topic", fields, "topic", { placeholder: "From dead-letter headers" }),
       textField("Target partition", fields, "partition", PARTITION),
@@ -31,18 +42,18 @@ export function resendCard(topic, record) {
       topic: fields.topic.trim() || null,
       partition: number(fields.partition),
     },
-    details: ({ note, key, value, headers }) => [
+    details: ({ note, key, value, ...preview }) => [
       notice("warning", "Every group of the target topic will receive this record.", text(note)),
       recordPreview({ key, value }),
-      el("p", count(headers, "header")),
+      headersCard(preview, "Headers to send") || el("p", "No headers are sent."),
     ],
     plan: ({ plan }) => [`Resend to ${plan.topic}, partition ${plan.partition}`, plan],
     done: written,
   }));
 }
 
-/** @param {string} group @returns {Content} */
-export function resetView(group) {
+/** @param {Cluster} cluster @param {string} group @returns {Content} */
+export function resetView(cluster, group) {
   const title = heading(`Reset offsets of ${group}`);
   if (!can("reset-offsets")) return [title, disabled("reset-offsets")];
   const state = formState("reset", {
@@ -54,6 +65,8 @@ export function resetView(group) {
   const { to } = fields;
   const time = new Date(fields.time);
   const position = to === "offset" ? fields.offset : to === "time" ? `@${time.toJSON()}` : to;
+  const summary = cluster.groups.find((it) => it.name === group);
+  const isCommitting = Boolean(summary?.commit_rate) && !summary?.members && !state.write.data;
   return [title, card("New position", withPreview("actions/reset-offsets", state, {
     label: "Reset offsets",
     controls: [
@@ -77,14 +90,39 @@ export function resetView(group) {
       partition: number(fields.partition),
       ...to === "shift" ? { shift: number(fields.shift) } : { to: position },
     },
-    details: ({ plan, notes }) => [
+    details: ({ plan, notes, warning }) => [
+      isCommitting && notice("warning", "The group has just committed offsets.", STOP_ASSIGNED),
+      warning && notice("warning", `${warning[0].toUpperCase()}${warning.slice(1)}.`, null),
       notes.length > 0 && notice("warning", `${count(notes.length, "offset")} adjusted.`, notes[0]),
       to === "time" && el("p", `The first records from ${dateTime(time.getTime())} on:`),
       changeTable(plan.changes),
     ],
     plan: ({ plan }) => [`Reset ${count(plan.changes.length, "partition")}`, plan],
-    done: () => notice("good", "Offsets reset.", link("groups", group)),
+    done: () => resetOutcome(state.preview.data.plan, Boolean(summary?.members)),
   }))];
+}
+
+/**
+ * Keeps checking, because a consumer that repeats its last commit shows only by undoing the reset.
+ * @param {ResetPlan} plan
+ * @param {boolean} hasMembers They have joined since, and started from the new offsets.
+ */
+function resetOutcome({ group, changes }, hasMembers) {
+  // Each plan has its own cache entry, because an earlier response has the earlier offsets.
+  if (!resets.has(changes)) resets.set(changes, Date.now());
+  const rows = detail("offsets", { group, after: resets.get(changes) }).data ?? [];
+  const now = new Map(rows.map((it) => [`${it.topic}-${it.index}`, it.committed]));
+  const moved = changes.filter(({ topic, partition, after }) =>
+    (now.get(`${topic}-${partition}`) ?? after) !== after);
+  if (hasMembers || !moved.length) return notice("good", "Offsets reset.", link("groups", group));
+  const title = `A consumer has overwritten the reset in ${count(moved.length, "partition")}.`;
+  return notice("warning", title, STOP_ASSIGNED);
+}
+
+/** Whether this tab has only just created the topic. @param {string} name */
+export function isNewTopic(name) {
+  const last = lastWrite("actions/create-topic", (it) => it.name === name);
+  return Boolean(last && "topic" in last.data && Date.now() - last.time < APPEARS_MS);
 }
 
 /** @returns {Content} */
@@ -96,15 +134,18 @@ export function createTopicView() {
   });
   const { managed } = features();
   const amount = { type: "number", min: 1, placeholder: "Cluster default" };
+  const configs = pairs(fields.configs);
   const request = {
     name: fields.name.trim(),
     partitions: number(fields.partitions),
     replicas: number(fields.replicas),
-    configs: Object.fromEntries(pairs(fields.configs).map(([key, it]) => [key, it?.trim() ?? ""])),
+    configs: Object.fromEntries(configs.map(([key, it]) => [key, it?.trim() ?? ""])),
   };
   /** @type {TopicOutcome | undefined} */
   const outcome = current(write, request);
   const { yaml, unvalidated } = outcome && "yaml" in outcome ? outcome : {};
+  // A second click would report that the topic exists.
+  const isUsed = write.isBusy || Boolean(outcome && !yaml);
   return [title, card("Settings", el("div.stack", [
     form("Create a topic", [
       el("div.fields", [
@@ -113,8 +154,8 @@ export function createTopicView() {
         textField("Replicas", fields, "replicas", amount),
       ]),
       textArea("Configs", fields, "configs", { hint: "One name=value per line." }),
-      el("div.row", submitButton(managed ? "Show YAML" : "Create topic", write.isBusy)),
-    ], () => send(write, "actions/create-topic", request)),
+      el("div.row", submitButton(managed ? "Show YAML" : "Create topic", isUsed)),
+    ], () => send(write, "actions/create-topic", request, pairProblem(configs, true))),
     live([
       failure(write, !managed),
       write.data?.topic && notice("good", "Topic created.", link("topics", write.data.topic)),

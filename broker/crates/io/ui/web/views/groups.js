@@ -84,7 +84,9 @@ function partitionTable(rows, members, kind) {
   /** @param {Offset} row */
   const ownersOf = (row) => (owners.get(`${row.topic} ${row.index}`) ?? []).map((it) => it.member);
   const committed = kind === "share" ? "Start offset" : "Committed offset";
-  return table("partitions", rows, [
+  const mostBehindFirst = rows.toSorted((a, b) =>
+    (b.lag_seconds ?? 0) - (a.lag_seconds ?? 0) || (b.lag ?? 0) - (a.lag ?? 0));
+  return table("partitions", mostBehindFirst, [
     { title: "Topic", value: (it) => it.topic, cell: (it) => link("topics", it.topic) },
     { title: "Partition", value: (it) => it.index, format: String },
     { title: "Lag", value: (it) => it.lag ?? inLog(it), format: integer, cell: partitionLag },

@@ -1,14 +1,16 @@
 // The form that produces a record, by default with the topic's schemas.
 
 import { can, detail, features } from "../api.js";
-import { el } from "../dom.js";
-import { selectField, textArea, textField } from "../forms.js";
+import { el, redraw } from "../dom.js";
+import { example } from "../example.js";
+import { button, selectField, textArea, textField } from "../forms.js";
+import { indent } from "../json.js";
 import { viewState } from "../router.js";
 import {
-  PARTITION, disabled, formState, number, pairs, recordPreview, withPreview, written,
+  PARTITION, disabled, formState, number, pairProblem, pairs, recordPreview, withPreview, written,
 } from "../submit.js";
 import { empty, errorNotice, link, notice } from "../widgets.js";
-import { headersCard } from "./record.js";
+import { headersCard } from "./headers.js";
 
 /** @import { Fields } from "../submit.js" */
 
@@ -37,12 +39,14 @@ export function produceTab(topic) {
     withPreview("actions/produce", state, {
       label: "Produce a record",
       inputs: [
-        partFields("Key", key, "No key"),
-        partFields("Value", value, "Tombstone (null)"),
+        partFields("Key", key, "No key", key.subject === `${topic}-key` && keySubject.data),
+        partFields("Value", value, "Tombstone (null)",
+          value.subject === `${topic}-value` && valueSubject.data),
         textArea("Headers", state.fields, "headers", { hint: "One name=value per line.", rows: 2 }),
       ],
       controls: textField("Partition", state.fields, "partition", PARTITION),
       request,
+      problem: pairProblem(request.headers, false),
       details: ({ record, ignored_subjects }) => [
         ignored_subjects.map((subject) => notice("warning", "Consumers may fail to decode this.", [
           "It is plain text, but the topic has the schema ", link("schemas", subject), ".",
@@ -71,11 +75,21 @@ function lookUp(subject) {
   return first.reply;
 }
 
-/** @param {string} label @param {Fields} part @param {string} nullLabel */
-function partFields(label, part, nullLabel) {
+/**
+ * @param {string} label
+ * @param {Fields} part
+ * @param {string} nullLabel
+ * @param {SubjectDetail | false} [schema]
+ */
+function partFields(label, part, nullLabel, schema) {
   const encodings = [["text", "Text"], ["null", nullLabel]];
   if (features().registry) encodings.push(["schema", "JSON, encoded with the latest schema"]);
   const hasSchema = part.encoding === "schema";
+  const sample = hasSchema && schema && !part.text && example(schema, part.message.trim());
+  const insert = () => {
+    part.text = indent(sample || "");
+    redraw();
+  };
   return [
     el("div.fields", [
       selectField(`${label} format`, part, "encoding", encodings),
@@ -84,7 +98,8 @@ function partFields(label, part, nullLabel) {
         placeholder: "The first in the schema",
       }),
     ]),
-    part.encoding !== "null" && textArea(label, part, "text"),
+    part.encoding !== "null" && textArea(label, part, "text", { placeholder: sample }),
+    sample && button(`Insert example ${label.toLowerCase()}`, insert),
   ];
 }
 

@@ -2,17 +2,18 @@
 
 import { detail } from "../api.js";
 import { el } from "../dom.js";
-import { bytes, count, dateTime, schemaType } from "../format.js";
+import { jsonLine } from "../export.js";
+import { dateTime } from "../format.js";
 import { button, download } from "../forms.js";
 import { indent } from "../json.js";
 import { position } from "../pages.js";
 import { params, setParams, viewState, withParams } from "../router.js";
-import { isTruncated, jsonLine } from "../scan.js";
-import { table } from "../table.js";
+import { isTruncated } from "../scan.js";
 import {
   buttonLink, card, chip, codeBlock, facts, heading, href, notice, text, whenLoaded,
 } from "../widgets.js";
 import { resendCard } from "./actions.js";
+import { encoding, headersCard } from "./headers.js";
 
 /** @param {string} topic @param {number} partition @param {number} offset */
 export const recordUrl = (topic, partition, offset) =>
@@ -91,27 +92,6 @@ function recordCards(topic, record, link) {
     record.transaction !== "aborted" && resendCard(topic, record),
   ];
 }
-
-/** @param {KafkaRecord} record */
-export const headersCard = ({ headers, headers_left_out }) =>
-  headers.length > 0 && card("Headers", table("headers", headers, [
-    { title: "Name", cell: ([name]) => excerpt(name) },
-    { title: "Value", cell: ([, value]) => excerpt(value), style: "wide" },
-  ]), el("small.muted", count(headers.length + headers_left_out, "header")));
-
-/** @param {Excerpt | null} part */
-const excerpt = (part) => part ? [
-  encoding(part),
-  el("code", text(part.integer ? `${part.integer} (0x${part.text})` : part.text)),
-  part.left_out > 0 && el("span.muted", ` … ${bytes(part.left_out)} more`),
-] : el("em.muted", "null");
-
-/** @param {Part} part */
-export const encoding = (part) => [
-  !part.error && part.format && chip("accent", `${schemaType(part.format)} #${part.schema_id}`),
-  part.long && chip("neutral", `or int64 ${part.long}`),
-  part.is_hex && chip("neutral", part.integer ? `int${4 * part.text.length}` : "hex"),
-];
 
 /** @param {Part} part */
 const decodingError = ({ error, schema_id }) =>

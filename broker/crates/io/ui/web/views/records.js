@@ -1,10 +1,9 @@
 // The records of a topic: the newest, from an offset or a time, live, or those that match.
 
-import { detail } from "../api.js";
+import { detail, updates } from "../api.js";
 import { el, redraw } from "../dom.js";
-import { bytes, count, localTime, percent } from "../format.js";
+import { bytes, count, instant, localTime, percent } from "../format.js";
 import { button, form, selectField, submitButton, textField, timeField } from "../forms.js";
-import { KEPT_MAX } from "../pages.js";
 import { params, setParams, viewState } from "../router.js";
 import { SKIPPED_MAX, Scan } from "../scan.js";
 import { bar, errorNotice, live, notice, text } from "../widgets.js";
@@ -15,6 +14,8 @@ import { recordUrl } from "./record.js";
  * @typedef {object} Panel
  * @property {string} topic
  * @property {Record<string, string>} fields The form, by URL parameter.
+ * @property {string} [applied] The fields at the start of `scan`, as JSON.
+ * @property {number[]} times The start and stop time of `scan`, or NaN.
  * @property {import("./record-list.js").ListState} list
  * @property {Scan} [scan]
  * @property {Scan} [reload] Replaces `scan` when it has ended.
@@ -22,7 +23,10 @@ import { recordUrl } from "./record.js";
  * @property {string} [problem] Why the URL is invalid.
  */
 
-const FIELDS = ["start", "offset", "time", "stop", "partition", "key", "header", "text", "field"];
+const FIELDS = [
+  "start", "offset", "time", "stop", "partition", "key", "header", "text", "field", "transactions",
+];
+const TRANSACTIONS = [["", "Committed"], ["all", "Also aborted, open"]];
 const STARTS = [
   ["", "Newest"], ["earliest", "Beginning"], ["offset", "Offset"], ["time", "Time"],
   ["latest", "Now (live)"],
@@ -43,7 +47,7 @@ const LISTED_MAX = 3;
 export function recordsTab(topic) {
   const panel = viewState("records", () => {
     const fields = Object.fromEntries(FIELDS.map((name) => [name, params().get(name) ?? ""]));
-    return begin({ topic, fields, list: {} });
+    return begin({ topic, fields, times: [NaN, NaN], list: {} });
   });
   const { scan, problem } = panel;
   if (scan) keepNewest(panel, scan);
@@ -59,9 +63,13 @@ export function recordsTab(topic) {
       scan && !isRejected && doubts(scan),
     ]),
     isEventful && progress(scan),
-    scan && !isRejected && [omissions(scan), recordList(scan, panel.list, ifEmpty(scan))],
+    scan && !isRejected &&
+      [omissions(scan), recordList(scan, panel.list, ifEmpty(scan), isEdited(panel))],
   ];
 }
+
+/** @param {Panel} panel */
+const isEdited = ({ fields, applied }) => JSON.stringify(fields) !== applied;
 
 /** Whether one request was not enough for a page. @param {Scan} scan */
 const isSlow = ({ state, last }) => state === "running" && last?.is_settled === false;
@@ -71,25 +79,28 @@ function begin(panel) {
   const { fields } = panel;
   for (const scan of [panel.scan, panel.reload]) scan?.cancel();
   panel.scan = panel.reload = panel.problem = undefined;
-  panel.list.opened = undefined;
+  panel.list.download?.abort();
+  panel.list = {};
   if (fields.start !== "offset") fields.offset = "";
   if (fields.start !== "time") fields.time = "";
   if (fields.start === "latest") fields.stop = "";
+  panel.times = [fields.time, fields.stop].map((it, at) => instant(it, panel.times[at]));
   // Only a forward scan finds all records between two times.
-  if (Date.parse(fields.stop) < Date.parse(fields.time)) {
-    [fields.time, fields.stop] = [fields.stop, fields.time];
-  }
+  if (panel.times[1] < panel.times[0]) panel.times.reverse();
   const { start, offset, partition, key, header, text, field } = fields;
-  const [time, stop] = [fields.time, fields.stop].map((it) => Date.parse(it));
+  const [time, stop] = panel.times;
   if (![offset, partition].every((it) => /^\d{0,15}$/.test(it))) {
     panel.problem = "Enter the partition and the offset as digits.";
   } else if (start === "time" && Number.isNaN(time) || fields.stop && Number.isNaN(stop)) {
     panel.problem = "Enter a date and a time.";
   } else if (!STARTS.some(([name]) => name === start)) {
     panel.problem = "Choose where to start.";
+  } else if (!TRANSACTIONS.some(([name]) => name === fields.transactions)) {
+    panel.problem = "Choose which transactions to show.";
   } else {
     fields.time &&= localTime(time);
     fields.stop &&= localTime(stop);
+    panel.applied = JSON.stringify(fields);
     const end = start === "earliest" ? start : "latest";
     panel.scan = new Scan(panel.topic, {
       start: start === "offset" ? { offset: Number(offset) } : start === "time" ? { time } : end,
@@ -97,6 +108,7 @@ function begin(panel) {
       stop: fields.stop ? stop : null,
       partition: partition ? Number(partition) : null,
       filter: { key, header, text, field },
+      uncommitted: fields.transactions === "all",
       isLive: start === "latest",
     });
     panel.scan.run();
@@ -122,7 +134,7 @@ function keepNewest(panel, scan) {
   reload.run().then(() => {
     if (panel.reload !== reload) return;
     panel.reload = undefined;
-    if (isInUse()) panel.version = undefined;
+    if (isInUse() || reload.state === "cancelled") panel.version = undefined;
     else panel.scan = reload;
     redraw();
   });
@@ -133,9 +145,15 @@ function searchForm(panel) {
   const { fields } = panel;
   const submit = (changes = {}) => {
     Object.assign(fields, changes);
+    const { scan } = panel;
+    // Starting again would skip what was written meanwhile.
+    if (scan?.query.isLive && !scan.error && !isEdited(panel)) {
+      scan.run("newer");
+      return redraw();
+    }
     begin(panel);
     // In UTC, so that a shared URL means the same time everywhere.
-    const [time, stop] = [fields.time, fields.stop].map((it) => new Date(it).toJSON());
+    const [time, stop] = panel.times.map((it) => new Date(it).toJSON());
     setParams({ ...fields, time, stop, "records.filter": null });
   };
   return form("Find records", [
@@ -152,6 +170,7 @@ function searchForm(panel) {
       fields.start === "time" && timeField("Start time", fields, "time", { required: true }),
       fields.start !== "latest" && timeField("Stop at", fields, "stop"),
       textField("Partition", fields, "partition", { ...NUMBER, placeholder: "All" }),
+      selectField("Transactions", fields, "transactions", TRANSACTIONS),
       submitButton("Search"),
       button("Follow live", () => submit({ start: "latest" })),
       button("Clear", () => submit(Object.fromEntries(FIELDS.map((name) => [name, ""])))),
@@ -162,14 +181,14 @@ function searchForm(panel) {
 /** Omits running totals, which a screen reader would announce constantly. @param {Scan} scan */
 function summary({ state, query, direction, totals, skipped, pages }) {
   if (state === "running") {
-    return query.isLive && direction === "newer" ? "Following new records…" : STATES.running;
+    if (!query.isLive || direction === "older") return STATES.running;
+    return updates.arePaused ? "Paused. Select Resume to catch up." : "Following new records…";
   }
   const hasStopped = state === "done" && query.stop !== null && direction === query.direction;
-  const outcome = hasStopped ? "Reached the stop time." : STATES[state];
+  const isPaused = state === "cancelled" && query.isLive;
+  const outcome = hasStopped ? "Reached the stop time." : isPaused ? "Paused." : STATES[state];
   const caveat = skipped.size || totals.undecoded ? " Some records were not searched." : "";
-  const isCut = pages.records.length === KEPT_MAX && totals.matches > KEPT_MAX;
-  const cut = isCut ? ` Only the last ${count(KEPT_MAX, "record")} found are listed.` : "";
-  return `Found ${count(totals.matches, "record")}. ${outcome}${caveat}${cut}`;
+  return `Found ${count(pages.total, "record")}. ${outcome}${caveat}`;
 }
 
 /** Why a search without matches may be mistaken. @param {Scan} scan */
@@ -194,6 +213,7 @@ function ifEmpty({ state, isSearch, skipped, totals, last }) {
 function progress(scan) {
   const { state, totals, query, remaining } = scan;
   const fraction = state === "done" ? 1 : totals.advanced / (totals.advanced + remaining || 1);
+  const halt = query.isLive ? "Pause following" : "Cancel";
   const toggle = () => {
     if (scan.state === "running") scan.cancel();
     else scan.run();
@@ -208,14 +228,14 @@ function progress(scan) {
         Boolean(scan.last?.throttle_ms) && " Your quota limits the speed.",
       ]),
     ]),
-    button(state === "running" ? "Cancel" : "Continue", toggle, {
+    button(state === "running" ? halt : "Continue", toggle, {
       "aria-disabled": state === "done" && !query.isLive,
     }),
   ]);
 }
 
 /** @param {Scan} scan */
-function omissions({ topic, totals, last, skipped, firstUndecoded }) {
+function omissions({ topic, totals, last, skipped, held, firstUndecoded }) {
   const [unavailable, ranges] = [last?.unavailable ?? [], [...skipped.values()]];
   const offsets = ranges.reduce((sum, it) => sum + it.offsets.end - it.offsets.start, 0);
   return [
@@ -230,6 +250,10 @@ function omissions({ topic, totals, last, skipped, firstUndecoded }) {
       ranges.slice(0, LISTED_MAX).map(({ partition, offsets, reason }) =>
         `Partition ${partition}, offsets ${offsets.start}–${offsets.end - 1}: ${reason} `),
     ),
+    held.size > 0 && el("small.muted", [
+      `An open transaction hides the newest records of ${count(held.size, "partition")}. `,
+      "To see them, change Transactions.",
+    ]),
     firstUndecoded && notice(
       "warning",
       `${count(totals.undecoded, "record")} cannot be decoded and may also match.`,

@@ -7,9 +7,10 @@ import { byteRate, bytes, compact, integer } from "../format.js";
 import { series } from "../history.js";
 import { table } from "../table.js";
 import {
-  badge, chip, facts, gaps, heading, healthBadge, href, notFound, whenLoaded,
+  badge, chip, empty, facts, gaps, heading, healthBadge, href, notFound, whenLoaded,
 } from "../widgets.js";
 import { accessTab } from "./acls.js";
+import { isNewTopic } from "./actions.js";
 import { topicConfigs } from "./configs.js";
 import { GROUP_COLUMNS } from "./groups.js";
 import { produceTab } from "./produce.js";
@@ -31,6 +32,7 @@ const TABS = [
 /** @param {Cluster} cluster @param {string} name @param {string} [tabId] */
 export function topicView(cluster, name, tabId) {
   const topic = cluster.topics.find((it) => it.name === name);
+  if (!topic && isNewTopic(name)) return [heading(name), empty("Loading…")];
   if (!topic) return notFound("Topic", name);
   /** @type {Record<string, boolean>} */
   const usable = {

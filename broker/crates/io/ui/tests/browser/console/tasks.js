@@ -77,9 +77,12 @@ for (const { name, ssoUser } of TENANTS) {
 
 test("shows who can read and write a topic", () => {
   cli("acl create auditor --on topic:* --operation read");
+  cli("acl create intern --on topic:shop.orders --operation read --host 127.0.0.1");
+  cli("acl create intern --on topic:shop.orders --operation read --host 127.0.0.0/8 --deny");
   return asUser("root", "#/topics/shop.orders/access", async (page) => {
     await see(page, "tr", "User:shop-opsAllowedAllowed");
     await see(page, "tr", "User:auditorAllowed–");
+    await see(page, "tr", "User:internDenied–127.0.0.1");
     assert.doesNotMatch(await page.innerText("main"), /bank/);
     await audit(page, "console-access");
     await visit(page, "#/acls?ACLs.filter=shop.orders");
@@ -97,8 +100,11 @@ test("goes to an offset or a time, and follows", () => {
     await Promise.all([page.waitForResponse("**/scan"), button(page, "Follow live").click()]);
     cli("produce shop.orders", "shop-live");
     await see(page, "td", "shop-live");
-    await button(page, "Cancel").click();
-    await see(page, STATUS, "Found 1 record. Stopped.");
+    await button(page, "Pause following").click();
+    await see(page, STATUS, "Found 1 record. Paused.");
+    cli("produce shop.orders", "shop-meanwhile");
+    await button(page, "Follow live").click();
+    await see(page, "td", "shop-meanwhile");
   });
 });
 
