@@ -78,6 +78,12 @@ const SUBJECT: &str = r"^(:\.[-a-zA-Z0-9._]+:)?[^:\x00-\x1f][^\x00-\x1f]*$";
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
     validation = Rule::new(
+        "self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || \
+         has(oldSelf.status.clusterRef) || !has(oldSelf.status.id)"
+    )
+    .message("clusterRef cannot change until the operator has set status.clusterRef: upgrade the \
+              operator, or wait for it"),
+    validation = Rule::new(
         "(has(self.spec.subject) ? self.spec.subject : self.metadata.name) == \
          (has(oldSelf.spec.subject) ? oldSelf.spec.subject : oldSelf.metadata.name)"
     )
@@ -89,13 +95,8 @@ const SUBJECT: &str = r"^(:\.[-a-zA-Z0-9._]+:)?[^:\x00-\x1f][^\x00-\x1f]*$";
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaSchemaSpec {
-    /// The KafkaCluster, which must have `schemaRegistry`. Immutable.
-    #[x_kube(
-        validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it. If this KafkaSchema was never Ready, delete it \
-             and apply it again"
-        )
-    )]
+    /// The KafkaCluster, which must have `schemaRegistry`. After a change, the subject in the
+    /// previous cluster is kept.
     pub cluster_ref: ClusterRef,
 
     /// The subject. Serializers use `<topic>-value` and `<topic>-key` by default. The prefix
@@ -248,6 +249,10 @@ pub struct KafkaSchemaStatus {
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
+
+    /// The KafkaCluster that this status describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_ref: Option<ClusterRef>,
 
     /// The subject in the registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -90,6 +90,12 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
     validation = Rule::new(
+        "self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || \
+         has(oldSelf.status.clusterRef) || !has(oldSelf.status.secretName)"
+    )
+    .message("clusterRef cannot change until the operator has set status.clusterRef: upgrade the \
+              operator, or wait for it"),
+    validation = Rule::new(
         "has(self.spec.authentication.serviceAccounts) || \
          has(oldSelf.spec.authentication.serviceAccounts) || \
          (has(self.spec.userName) ? self.spec.userName : self.metadata.name) == \
@@ -199,13 +205,9 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaUserSpec {
-    /// The KafkaCluster that the user belongs to. Immutable.
-    #[x_kube(
-        validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it. If this KafkaUser was never Ready, delete it \
-             and apply it again"
-        )
-    )]
+    /// The KafkaCluster that the user belongs to. After a change, the Secret keeps its password,
+    /// and is updated once that cluster has the user. The previous cluster keeps the user's access
+    /// until you raise `authentication.revoke` or delete this resource.
     pub cluster_ref: ClusterRef,
 
     /// The user name in Kafka. Defaults to `metadata.name`. For `tls-external`, this is the
@@ -263,6 +265,15 @@ pub struct KafkaUserStatus {
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
+
+    /// The KafkaCluster that this status describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_ref: Option<ClusterRef>,
+
+    /// The KafkaCluster of the user before `spec.clusterRef` changed. Set until the Secret is for
+    /// the current cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_from: Option<ClusterRef>,
 
     /// The user name in Kafka. With several ServiceAccounts, this is the name of the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]

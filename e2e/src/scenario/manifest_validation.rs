@@ -14,12 +14,15 @@ use crate::scenario::context::Fixture;
 
 /// Updates whose rejection depends on the status, which `kubectl apply` does not write. The CRD
 /// tests, which run without an operator, verify their rejection.
-const STATUS_RULES: [&str; 5] = [
+const STATUS_RULES: [&str; 8] = [
     "pool-replaced-before-quorum.yaml",
+    "schema-cluster-changed.yaml",
     "storage-class-added.yaml",
     "storage-class-changed.yaml",
     "storage-class-of-disks.yaml",
+    "topic-cluster-changed.yaml",
     "topic-partitions-decreased.yaml",
+    "user-cluster-changed.yaml",
 ];
 
 /// Manifests that would grant more or keep less if the API server dropped their unknown field, as
