@@ -16,8 +16,9 @@ pub(crate) const UNOBSERVED_MAX: Duration = Duration::from_secs(60);
 /// How long a missing reference is `Reconciling` before it is `Stalled`.
 const REFERENCE_GRACE: SignedDuration = SignedDuration::from_mins(5);
 /// Reasons for a reference to an object that may be applied later.
-const MISSING_REFERENCE: [Reason; 5] = [
+const MISSING_REFERENCE: [Reason; 6] = [
     Reason::CertificateUnusable,
+    Reason::ClusterNotFound,
     Reason::ConnectNotFound,
     Reason::ConnectNotGranted,
     Reason::NotGranted,

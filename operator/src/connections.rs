@@ -14,6 +14,10 @@ use crate::poison::Unpoisoned;
 use crate::served::Served;
 use crate::usage::UsageCache;
 
+/// The KafkaUsers that have moved to another cluster and keep their access: `namespace/name` by
+/// UID.
+pub(crate) type MovedUsers = BTreeMap<String, String>;
+
 /// The CAs of a cluster. Empty if its nodes have no certificates.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterTrust {
@@ -51,6 +55,7 @@ struct ClusterConnection {
     hold: Option<String>,
     /// The last token for which the user worker has completed its revocations.
     revoked: Option<String>,
+    moved_users: Arc<MovedUsers>,
 }
 
 impl Connections {
@@ -145,6 +150,25 @@ impl Connections {
         }
     }
 
+    pub(crate) fn set_moved_users(&self, key: &ClusterKey, users: MovedUsers) {
+        if let Some(connection) = self.clusters().get_mut(key) {
+            connection.moved_users = Arc::new(users);
+        }
+    }
+
+    #[must_use]
+    pub(crate) fn moved_users(&self, key: &ClusterKey) -> Arc<MovedUsers> {
+        self.clusters().get(key).map_or_default(|it| Arc::clone(&it.moved_users))
+    }
+
+    /// The clusters that the KafkaUser with this UID has left, and in which it still has access.
+    #[must_use]
+    pub(crate) fn clusters_left_by(&self, uid: &str) -> Vec<ClusterKey> {
+        let clusters = self.clusters();
+        let left = clusters.iter().filter(|(_, it)| it.moved_users.contains_key(uid));
+        left.map(|(key, _)| key.clone()).collect()
+    }
+
     /// Removes a deleted cluster. A transport still in use is kept, because a new cluster may reuse
     /// the name.
     pub(crate) fn remove(&self, key: &ClusterKey) {
@@ -153,6 +177,7 @@ impl Connections {
         let mut clusters = self.clusters();
         if let Some(connection) = clusters.get_mut(key) {
             (connection.trust, connection.served) = (None, None);
+            connection.moved_users = Arc::default();
             connection.transport.set(None);
             if !connection.transport.is_shared() {
                 clusters.remove(key);

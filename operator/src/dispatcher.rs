@@ -35,16 +35,19 @@ struct Revision {
     has_finalizers: bool,
     /// Fingerprint of the annotations: changing one requests a reconciliation.
     annotations: u64,
+    /// Fingerprint of the cluster.
+    cluster: u64,
 }
 
 impl Revision {
-    fn from_resource(resource: &impl ResourceExt) -> Self {
+    fn from_resource(resource: &impl ManagedResource) -> Self {
         let meta = resource.meta();
         Self {
             generation: meta.generation,
             is_deleting: meta.deletion_timestamp.is_some(),
             has_finalizers: !resource.finalizers().is_empty(),
             annotations: fingerprint::fnv(&format!("{:?}", resource.annotations())),
+            cluster: fingerprint::fnv(&format!("{:?}", resource.key())),
         }
     }
 
@@ -249,7 +252,14 @@ impl<K: ManagedResource> Workers<K> {
     /// Wakes the resource's worker if the resource changed.
     fn wake_if_changed(&mut self, member: &K) {
         let seen = Revision::from_resource(member);
-        if seen.has_changed_since(self.revisions.insert(member.full_name(), seen)) {
+        let before = self.revisions.insert(member.full_name(), seen);
+        if before.is_some_and(|it| it.cluster != seen.cluster) {
+            // The resource may have been the last to name a cluster that does not exist.
+            for key in Vec::from_iter(self.running.keys().cloned()) {
+                self.retire(&key);
+            }
+        }
+        if seen.has_changed_since(before) {
             self.wake(member);
         }
     }

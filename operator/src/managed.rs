@@ -57,6 +57,21 @@ pub(crate) trait ManagedResource:
         ClusterKey { namespace, cluster: self.cluster_ref().name.clone() }
     }
 
+    /// The value of `status.clusterRef`.
+    fn resolved_ref(&self) -> ClusterRef {
+        let ClusterKey { namespace, cluster } = self.key();
+        ClusterRef { name: cluster, namespace: Some(namespace) }
+    }
+
+    /// Whether the spec names another cluster than `recorded`, a `status.clusterRef`. Such a status
+    /// proves nothing about the current cluster.
+    fn has_left(&self, recorded: Option<&ClusterRef>) -> bool {
+        recorded.is_some_and(|it| {
+            it.name != self.cluster_ref().name
+                || it.namespace.as_deref() != Some(self.cluster_namespace())
+        })
+    }
+
     /// Namespace and name of the resource itself.
     fn full_name(&self) -> Name {
         (self.namespace().unwrap_or_default(), self.name_any())

@@ -10,6 +10,7 @@ mod credentials;
 mod groups;
 mod keystores;
 mod ledger;
+mod moved;
 mod observe;
 mod ownership;
 mod password;

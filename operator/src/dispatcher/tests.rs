@@ -178,3 +178,15 @@ async fn tenant_resource_waits_until_its_cluster_namespace_is_listed() {
     fixture.workers.clusters_listed(Some("kafka"));
     assert_eq!(fixture.workers.running.len(), 1);
 }
+
+#[tokio::test]
+async fn worker_of_missing_cluster_stops_when_last_topic_moves() {
+    let mut fixture = Fixture::new();
+    for cluster in ["evnets", "event", "events"] {
+        let mut moved = topic("a");
+        moved.spec.cluster_ref.name = cluster.to_owned();
+        fixture.topic(&Event::Apply(moved));
+        let running: Vec<&str> = fixture.workers.running.keys().map(|it| &*it.cluster).collect();
+        assert_eq!(running, [cluster]);
+    }
+}

@@ -5,6 +5,7 @@
 
 use std::fmt::Debug;
 
+use barnabas_crds::topic::ClusterRef;
 use kube::api::{Api, Patch, PatchParams};
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
@@ -28,7 +29,37 @@ where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
     S: Serialize,
 {
-    let patch = json_patch(status_patch(resource, status))?;
+    write_status(api, resource, status_patch(resource, status)).await
+}
+
+/// Like [`status`], for a resource that can move to another cluster.
+///
+/// # Errors
+///
+/// Also fails if `spec.clusterRef` is no longer `cluster`, whose worker would otherwise overwrite
+/// the status from the new one.
+pub(crate) async fn status_in<K, S>(
+    api: &Api<K>,
+    resource: &K,
+    cluster: &ClusterRef,
+    status: &S,
+) -> kube::Result<()>
+where
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
+    S: Serialize,
+{
+    let mut patch = status_patch(resource, status);
+    if let Some(operations) = patch.as_array_mut() {
+        operations.push(json!({"op": "test", "path": "/spec/clusterRef", "value": cluster}));
+    }
+    write_status(api, resource, patch).await
+}
+
+async fn write_status<K>(api: &Api<K>, resource: &K, patch: Value) -> kube::Result<()>
+where
+    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
+{
+    let patch = json_patch(patch)?;
     let manager = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
     match api.patch_status(&resource.name_any(), &manager, &patch).await {
         Err(error) if has_code(&error, UNPROCESSABLE) => {

@@ -21,7 +21,7 @@ reasons! {
             "The topic has more partitions than the spec, or a cluster link decides their number.",
             "Use the number in the message, or create another topic.";
         TopicTaken:
-            "An older KafkaTopic manages the same topic.",
+            "Another KafkaTopic manages the same topic.",
             "Delete one of the two resources.";
         UnknownPool:
             "A pool in `placement.pools` does not exist or has no brokers.",
@@ -42,6 +42,10 @@ reasons! {
     "KafkaTopic: other reasons" {
         InSync:
             "The topic matches the spec.";
+        [Paused]:
+            "The annotation `kafka.barnabas.dev/paused` is `true`, so the spec is not applied.",
+            "Update the spec to match any change that you made in Kafka, and remove the \
+             annotation.";
         [MovingReplicas]:
             "A reassignment is waiting or in progress.",
             "If it lasts, check the KafkaCluster, and that its `replicationThrottle` is high \
@@ -159,7 +163,20 @@ reasons! {
             "The subject cannot be deleted, because another schema references it.",
             "Delete that schema, or set `deletionPolicy: Retain`.";
         SubjectTaken:
-            "An older KafkaSchema has the same subject.",
+            "Another KafkaSchema has the same subject.",
             "Delete one of the two resources.";
+    }
+
+    "Moved resources",
+    "These follow a [change of `clusterRef`](../data/backups.md#follow-a-restore). The first is \
+     `Stalled` on a KafkaTopic. The others are a `Warning` on a KafkaUser and on a KafkaCluster." {
+        TopicNotFound:
+            "The new cluster does not have the topic, and a moved KafkaTopic creates none.",
+            "Correct `clusterRef`, or restore or copy the topic. For an empty topic, delete the \
+             KafkaTopic and apply it again.";
+        AccessInOldCluster, MovedUsers:
+            "A KafkaUser has moved to another cluster, and keeps its access in the old one.",
+            "Once its clients have moved, raise `authentication.revoke`. For a type without that \
+             field, delete the KafkaUser and apply it again.";
     }
 }

@@ -25,6 +25,10 @@ reasons! {
         NotGranted:
             "No KafkaTenant of the cluster selects this namespace.",
             "Ask the cluster's owner for access.";
+        ClusterNotFound:
+            "The KafkaCluster does not exist, and no KafkaTenant of it selects this namespace.",
+            "Correct `clusterRef`. If the cluster was restored elsewhere, [follow \
+             it](../data/backups.md#follow-a-restore).";
         WaitingForTenant:
             "The operator cannot tell yet which KafkaTenant applies. New resources are \
              `Reconciling`, and existing ones are left unchanged.",

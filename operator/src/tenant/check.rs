@@ -42,6 +42,18 @@ pub(crate) struct TenancyDecisions {
 }
 
 impl TenancyDecisions {
+    /// Reports the missing `cluster` in place of a missing grant, because KafkaTenants are lost
+    /// with their cluster's namespace. The resources stay rejected: see [`ClaimState::new`].
+    pub(crate) fn report_missing(&mut self, cluster: &ClusterKey) {
+        let message = format!(
+            "there is no KafkaCluster {} in namespace {}: ask its owner, or correct clusterRef",
+            cluster.cluster, cluster.namespace
+        );
+        for violation in self.rejected.values_mut().filter(|it| it.rule == Reason::NotGranted) {
+            *violation = Violation { rule: Reason::ClusterNotFound, message: message.clone() };
+        }
+    }
+
     /// The health of a resource that names something its namespace does not own.
     #[must_use]
     pub(crate) fn foreign(&self, uid: &str) -> Option<Health> {
@@ -139,7 +151,7 @@ pub(crate) fn check_tenancy<K: Resource>(
 fn not_granted(namespace: &str, key: &ClusterKey) -> Violation {
     let message = format!(
         "no KafkaTenant grants namespace {namespace} access to KafkaCluster {}/{}: ask its owner \
-         for one. If clusterRef is wrong, delete this resource and apply the corrected one",
+         for one, or correct clusterRef",
         key.namespace, key.cluster
     );
     Violation { rule: Reason::NotGranted, message }

@@ -142,7 +142,11 @@ impl ClaimState {
     /// its status is for the current generation.
     #[must_use]
     pub(crate) fn new(is_taken_over: bool, is_current: bool, conditions: &[Condition]) -> Self {
-        let is_rejection = |it: &Condition| it.type_ == STALLED || it.reason == Reason::NotGranted;
+        let is_rejection = |it: &Condition| {
+            it.type_ == STALLED
+                || it.reason == Reason::NotGranted
+                || it.reason == Reason::ClusterNotFound
+        };
         match (is_taken_over, is_current) {
             (false, _) => Self::New,
             // A rejected spec was not applied. Any other status implies permission.
@@ -398,8 +402,10 @@ mod tests {
 
     #[test]
     fn waiting_for_grant_implies_no_permission() {
-        let waiting = crate::condition::Health::reconciling(Reason::NotGranted, "");
-        let conditions = waiting.conditions(&[], None, jiff::Timestamp::UNIX_EPOCH);
-        assert_eq!(ClaimState::new(true, true, &conditions), ClaimState::Changing);
+        for reason in [Reason::NotGranted, Reason::ClusterNotFound] {
+            let waiting = crate::condition::Health::reconciling(reason, "");
+            let conditions = waiting.conditions(&[], None, jiff::Timestamp::UNIX_EPOCH);
+            assert_eq!(ClaimState::new(true, true, &conditions), ClaimState::Changing);
+        }
     }
 }

@@ -83,6 +83,10 @@ pub(super) struct Entry {
     /// it has been read.
     #[serde(rename = "revokedSource", default, skip_serializing_if = "Option::is_none")]
     pub revoked_source: Option<String>,
+    /// Whether `authentication.revoke` was raised while the resource named another cluster. Its
+    /// Secret may then have new credentials although this cluster has revoked nothing.
+    #[serde(rename = "owesRevocation", default, skip_serializing_if = "std::ops::Not::not")]
+    pub owes_revocation: bool,
 }
 
 impl Recorded for Entry {
@@ -91,7 +95,9 @@ impl Recorded for Entry {
     fn merge(self, stored: &Self) -> Self {
         let has_certificate = self.has_certificate.max(stored.has_certificate);
         let revoked_source = self.revoked_source.or_else(|| stored.revoked_source.clone());
-        Self { revoke: self.revoke.max(stored.revoke), has_certificate, revoked_source, ..self }
+        let owes_revocation = self.owes_revocation || stored.owes_revocation;
+        let revoke = self.revoke.max(stored.revoke);
+        Self { revoke, has_certificate, revoked_source, owes_revocation, ..self }
     }
 }
 

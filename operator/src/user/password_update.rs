@@ -60,11 +60,16 @@ fn unblocked_secrets<'a>(
     due.filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?))).collect()
 }
 
-/// The passwords to set in Kafka after their Secrets are written.
-pub(super) fn password_updates(prepared: &PreparedSecrets, steps: &Steps) -> Vec<PasswordUpdate> {
-    let others = prepared.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
-    let others = others.filter(|(_, prepared)| prepared.added().is_none());
-    others.filter_map(|(name, prepared)| password_update(name, prepared, steps)).collect()
+/// The passwords that the steps set in Kafka: after the `prepared` Secrets are written, and before
+/// the `deferred` ones.
+pub(super) fn password_updates(
+    prepared: &PreparedSecrets,
+    deferred: &PreparedSecrets,
+    steps: &Steps,
+) -> Vec<PasswordUpdate> {
+    let others = prepared.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.added().is_none()));
+    let all = others.chain(deferred);
+    all.filter_map(|(name, it)| password_update(name, it.as_ref().ok()?, steps)).collect()
 }
 
 /// The user's current password, if it must be set in Kafka.

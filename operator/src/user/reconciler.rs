@@ -2,6 +2,7 @@
 
 mod confirm;
 mod converge;
+mod moved;
 mod records;
 mod report;
 mod restore;
@@ -58,6 +59,8 @@ pub(crate) struct UserReconciler {
     broker_tenants: BrokerTenants,
     /// UIDs of the resources in this reconciliation that exist only in the ledger.
     gone: BTreeSet<String>,
+    /// The resources that have moved to another cluster, as if they still named this one, by UID.
+    departed: BTreeMap<String, Arc<KafkaUser>>,
     /// Time of the last failed attempt to confirm a deletion, by UID.
     unconfirmed: BTreeMap<String, Instant>,
     /// UID of the restored KafkaCluster whose restored access is revoked.
@@ -86,6 +89,7 @@ impl Reconciler for UserReconciler {
             revoking: Vec::new(),
             broker_tenants,
             gone,
+            departed: BTreeMap::new(),
             unconfirmed,
             revoked_in: None,
         }
@@ -107,6 +111,7 @@ impl Reconciler for UserReconciler {
         self.context.connections.pending_hold(&self.key).is_some()
             || self.held_cluster().is_some()
             || self.revocations.entries().any(|(_, it)| it.is_stored && it.awaits_brokers())
+            || self.have_departures_changed()
     }
 
     async fn reconcile(
@@ -152,7 +157,7 @@ impl UserReconciler {
             Entity::Group(_) => None,
         });
         let names: BTreeSet<&str> = names.collect();
-        let mut others = self.context.members_of(&self.key);
+        let mut others = self.members();
         others.retain(|it| {
             ownership::may_claim(it, self.last_status(it), &names) && !uids.contains(&it.uid())
         });
@@ -212,13 +217,15 @@ impl UserReconciler {
     fn claimant(&self, resource: &Arc<KafkaUser>, decisions: &TenancyDecisions) -> Claimant {
         let claims =
             ownership::claims(resource, self.last_status(resource), self.is_taken_over(resource));
-        let claims = tenancy::permitted(resource, claims, decisions);
+        let mut claims = tenancy::permitted(resource, claims, decisions);
+        claims.retain(|claim| claim.is_held || !self.is_departed(resource));
         Claimant { resource: Arc::clone(resource), claims, had_access: self.had_access(resource) }
     }
 
     /// Updates the brokers' tenants, and checks cross-namespace users against their grants.
     async fn decisions(&mut self, batch: &[Arc<KafkaUser>], full: bool) -> TenancyDecisions {
-        let tenant_users = self.context.cross_namespace(&self.key, batch.iter());
+        let tenant_users =
+            self.context.cross_namespace(&self.key, self.departed.values().chain(batch));
         let mut grants = self.context.grants(&self.key, &tenant_users).await;
         let (key, context) = (&self.key, &*self.context);
         Box::pin(self.broker_tenants.sync(key, context, &self.admin, &mut grants, full)).await;
@@ -238,6 +245,9 @@ impl UserReconciler {
             UsageKind::Users,
             std::mem::take(&mut decisions.used),
         );
+        if !self.context.cluster_exists(&self.key) {
+            decisions.report_missing(&self.key);
+        }
         if !tenant_users.is_empty() {
             let members = self.context.members_of(&self.key);
             let newcomers = members.iter().filter(|it| {
@@ -264,7 +274,11 @@ impl UserReconciler {
         let hold = self.context.connections.pending_hold(&self.key).filter(|_| full);
         // Access is revoked even if this fails.
         let loaded = self.load_records().await;
-        self.record_all(resources);
+        let mut resources = self.localize(resources);
+        self.record_all(&resources);
+        let departed = self.track_departures(&resources, full);
+        resources.extend(departed);
+        let resources = resources.as_slice();
         // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
         let hold = hold.filter(|_| self.knows_all_deletions(resources));
@@ -293,13 +307,7 @@ impl UserReconciler {
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut reports) => {
-                for report in &mut reports {
-                    status::add_warnings(&mut report.status, &report.user, &decisions, now);
-                    self.warn_if_unrecorded(report, now);
-                    if report.has_reason(Reason::Revoking) {
-                        self.revoking.push(report.user.resource.full_name());
-                    }
-                }
+                self.complete(&mut reports, &decisions, now);
                 // A broker partitioned from the controllers would reject requests indefinitely.
                 if full && reports.iter().any(|it| it.has_reason(Reason::TryingAgain)) {
                     self.admin.switch_broker().await;
@@ -313,6 +321,23 @@ impl UserReconciler {
                 Err(error.into())
             }
             Err(error) => Err(error),
+        }
+    }
+
+    /// Adds the warnings, and notes which resources wait for their revocation.
+    fn complete(
+        &mut self,
+        reports: &mut [UserReport],
+        decisions: &TenancyDecisions,
+        now: Timestamp,
+    ) {
+        for report in reports {
+            status::add_warnings(&mut report.status, &report.user, decisions, now);
+            self.warn_if_unrecorded(report, now);
+            self.warn_if_moved(report, now);
+            if report.has_reason(Reason::Revoking) {
+                self.revoking.push(report.user.resource.full_name());
+            }
         }
     }
 
@@ -354,7 +379,8 @@ impl UserReconciler {
     }
 
     /// Removes the finalizers of released resources and writes changed statuses.
-    async fn write_reports(&mut self, reports: Vec<UserReport>) -> Result<(), ReconcileError> {
+    async fn write_reports(&mut self, mut reports: Vec<UserReport>) -> Result<(), ReconcileError> {
+        self.settle_departed(&mut reports);
         let mut reports = UserReport::by_resource(reports);
         reports.retain(|it| it.user.resource.uid().is_none_or(|uid| !self.gone.contains(&uid)));
         for report in &mut reports {
@@ -366,6 +392,9 @@ impl UserReconciler {
                 &report.released,
             );
             self.reset_if_released(report);
+            if report.status.secret_name.is_some() {
+                report.status.moved_from = None;
+            }
         }
         let saved = self.save_records().await;
         let changed = reports.into_iter().filter(|report| self.needs_write(report));
@@ -384,7 +413,8 @@ impl UserReconciler {
                     let released = patch::finalizer(&api, resource, FINALIZER, false).await;
                     return (released.map(|_| ()), report);
                 }
-                let result = patch::status(&api, resource, &report.status).await;
+                let result =
+                    patch::status_in(&api, resource, resource.cluster_ref(), &report.status).await;
                 if result.is_ok() {
                     let now = &report.status.conditions;
                     events.stall(resource, &before.unwrap_or_default(), now).await;
@@ -418,10 +448,14 @@ impl UserReconciler {
         last_status.is_none_or(|last_status| !is_same_status(last_status, &report.status))
     }
 
-    /// The status that was written last.
+    /// The status that was written last, if it describes this cluster.
     fn last_status<'a>(&'a self, resource: &'a KafkaUser) -> Option<&'a KafkaUserStatus> {
         let written = resource.metadata.uid.as_ref().and_then(|uid| self.written.get(uid));
-        written.or(resource.status.as_ref())
+        // The worker of another cluster has written a later one if the resource was away.
+        let stored = resource.status.as_ref();
+        let latest = stored.and_then(|it| it.observed_generation);
+        let last = written.filter(|it| it.observed_generation >= latest).or(stored);
+        last.filter(|it| !resource.has_left(it.cluster_ref.as_ref()))
     }
 }
 

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use super::step::UserStep;
 use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
+use crate::managed::ManagedResource;
 use crate::reason::Reason;
 use crate::tenant::{TenancyDecisions, Warning, warn};
 
@@ -54,6 +55,8 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
     KafkaUserStatus {
         observed_generation: generation,
         conditions: health.conditions(&before.conditions, generation, now),
+        cluster_ref: Some(resource.resolved_ref()),
+        moved_from: before.moved_from,
         user_name: Some(resource.user_name().into_owned()),
         service_accounts: before.service_accounts,
         groups: before.groups,

@@ -39,6 +39,17 @@ use crate::view::ClusterView;
 /// Planned steps by Kafka user name.
 type Steps = BTreeMap<String, UserStep>;
 
+/// What remains to do after the Kubernetes writes that precede changes in Kafka.
+struct Prepared {
+    steps: Steps,
+    /// The Secret cache entries, by user name.
+    cached: BTreeMap<String, CachedSecret>,
+    /// The passwords to set.
+    credentials: Credentials,
+    /// The Secrets of arriving users, which are written only after Kafka has accepted the users.
+    deferred: PreparedSecrets,
+}
+
 impl UserReconciler {
     /// Reconciles the users in Kafka and returns their reports. Access removed from a spec is
     /// revoked even if the rest cannot be applied, the API server fails or the ledger was not
@@ -51,16 +62,7 @@ impl UserReconciler {
         full: bool,
         hold: Option<String>,
     ) -> Result<Vec<UserReport>, ReconcileError> {
-        let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
-        for user in users {
-            let is_owned = self.excluded(user, decisions).is_none();
-            let is_managed = user.owner.is_none() && self.holds(user);
-            watched.extend((is_owned || is_managed).then_some(user));
-            managed.extend(is_managed.then_some(user));
-            granted.extend(
-                (is_owned && tenancy::rejection(user, decisions).is_none()).then_some(user),
-            );
-        }
+        let [watched, mut managed, granted] = self.classify(users, decisions);
         let cluster = self.context.cluster(&self.key).ok_or(ReconcileError::TrustNotLoaded)?;
         let trust = self.context.trust(&self.key)?;
         let cluster_info = ClusterInfo { cluster: &cluster, trust: &trust };
@@ -75,7 +77,7 @@ impl UserReconciler {
             Err(error) => Err(ReconcileError::Kube(error)),
         };
         match &prepared {
-            Ok((steps, ..)) => managed.retain(|user| is_blocked(steps.get(&user.name))),
+            Ok(Prepared { steps, .. }) => managed.retain(|user| is_blocked(steps.get(&user.name))),
             Err(ReconcileError::Kube(_)) => {}
             Err(_) => managed.clear(),
         }
@@ -84,13 +86,14 @@ impl UserReconciler {
         if matches!(prepared, Err(ReconcileError::Kube(_))) {
             self.context.connections.confirm_revocations(&self.key, hold.take());
         }
-        let (mut steps, cached, credentials) = prepared?;
+        let Prepared { mut steps, cached, credentials, deferred } = prepared?;
         self.report_drift(&granted, &steps).await;
         let owners = owner_changes(&watched, &held, &steps, &observed);
         if self.change(&granted, &mut steps, credentials).await? {
             self.context.connections.confirm_revocations(&self.key, hold);
         }
         self.admin.set_user_owners(&owners).await?;
+        Box::pin(publish_secrets(&self.context.client, &self.admin, &deferred, &mut steps)).await?;
         for user in &granted {
             match (steps.get(&user.name), cached.get(&user.name)) {
                 (Some(UserStep::Nothing), Some(cached)) => self.secrets.cache(user, *cached),
@@ -105,6 +108,23 @@ impl UserReconciler {
         self.record_heirs(&reports, &heirs);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
+    }
+
+    /// Returns the users to observe, those that the operator has granted, and those whose specs may
+    /// be applied. A departed user is only restricted or released.
+    fn classify<'a>(&self, users: &'a [User], decisions: &TenancyDecisions) -> [Vec<&'a User>; 3] {
+        let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
+        for user in users {
+            let is_owned = self.excluded(user, decisions).is_none();
+            let is_managed = user.owner.is_none() && self.holds(user);
+            let is_granted = is_owned
+                && tenancy::rejection(user, decisions).is_none()
+                && (user.is_leaving || !self.is_departed(&user.resource));
+            watched.extend((is_owned || is_managed).then_some(user));
+            managed.extend(is_managed.then_some(user));
+            granted.extend(is_granted.then_some(user));
+        }
+        [watched, managed, granted]
     }
 
     /// Whether Kafka responds, and the resource's password and Secret are usable now. A blocked
@@ -139,8 +159,7 @@ impl UserReconciler {
             .or_else(|| user.owner.as_ref().map(|owner| conflict_health(user, owner)))
     }
 
-    /// Plans the steps and makes the Kubernetes writes that must precede changes in Kafka. Returns
-    /// the steps, the Secret cache entries and the new credentials.
+    /// Plans the steps and makes the Kubernetes writes that must precede changes in Kafka.
     async fn prepare(
         &mut self,
         users: &[&User],
@@ -148,9 +167,9 @@ impl UserReconciler {
         decisions: &TenancyDecisions,
         cluster_info: ClusterInfo<'_>,
         full: bool,
-    ) -> Result<(Steps, BTreeMap<String, CachedSecret>, Credentials), ReconcileError> {
+    ) -> Result<Prepared, ReconcileError> {
         let client = &self.context.client;
-        let prepared = self
+        let mut prepared = self
             .secrets
             .prepare(client, cluster_info, &first_per_resource(users), observed, full)
             .await?;
@@ -165,7 +184,10 @@ impl UserReconciler {
             }
         }
         self.limit_revocations(users, &mut steps);
-        let credentials = compute(password_updates(&prepared, &steps));
+        let arriving = users.iter().filter(|user| self.is_arriving(&user.resource));
+        let deferred: PreparedSecrets =
+            arriving.filter_map(|user| prepared.remove_entry(&user.name)).collect();
+        let credentials = compute(password_updates(&prepared, &deferred, &steps));
         self.take_over(users, &mut steps).await?;
         self.record_in_status(users, observed, &mut steps).await?;
         for user in users {
@@ -174,18 +196,20 @@ impl UserReconciler {
                 steps.extend(self.record_grant(user).map(|wait| (user.name.clone(), wait)));
             }
         }
-        let recovered =
-            self.recover_numbers(users, &prepared, &steps, observed, cluster_info.trust);
+        let trust = cluster_info.trust;
+        let mut recovered = self.recover_numbers(users, &prepared, &steps, observed, trust);
+        recovered.extend(self.recover_numbers(users, &deferred, &steps, observed, trust));
         self.save_records().await?;
         self.store(&recovered, &Revocations::new()).await?;
         publish_secrets(&self.context.client, &self.admin, &prepared, &mut steps).await?;
         let cached = prepared
             .iter()
+            .chain(&deferred)
             .filter_map(|(name, prepared)| {
                 Some((name.clone(), prepared.as_ref().ok()?.cache_entry()))
             })
             .collect();
-        Ok((steps, cached, credentials.await))
+        Ok(Prepared { steps, cached, credentials: credentials.await, deferred })
     }
 
     /// Revokes access that exceeds the specs and grants of blocked users. Returns the users for
@@ -387,7 +411,8 @@ impl UserReconciler {
         let mut writes = concurrently(due.into_iter().map(|(uid, resource, status)| {
             let api = context.api_of(&resource);
             async move {
-                let written = patch::status(&api, &*resource, &status).await;
+                let written =
+                    patch::status_in(&api, &*resource, resource.cluster_ref(), &status).await;
                 (uid, written.map(|()| status))
             }
         }));

@@ -43,9 +43,9 @@ impl UserReconciler {
     }
 
     /// Whether a resource manages its user. After a restore from a backup, the finalizer is the
-    /// only evidence.
+    /// only evidence. That of a resource that has moved here was for another cluster.
     pub(super) fn is_taken_over(&self, resource: &KafkaUser) -> bool {
-        has_finalizer(resource) || self.had_access(resource)
+        (has_finalizer(resource) && !self.is_arriving(resource)) || self.had_access(resource)
     }
 
     /// Whether the operator has granted this user to its resource.
@@ -83,6 +83,7 @@ impl UserReconciler {
         let is_unrevoked = revocation::requested(resource) == 0;
         entry.revoke = old.and_then(|it| it.revoke).or(is_unrevoked.then_some(0));
         entry.revoked_source = old.and_then(|it| it.revoked_source.clone());
+        entry.owes_revocation = old.is_some_and(|it| it.owes_revocation);
         entry.has_certificate =
             Some(revocation::is_tls(resource) || revocation::has_certificate(resource, old));
         self.ledger.put(&uid, entry);
@@ -174,7 +175,7 @@ impl UserReconciler {
 
     /// Returns the UIDs of ledger entries that are missing from the watch cache.
     fn missing(&self, batch: &[Arc<KafkaUser>]) -> BTreeSet<String> {
-        let all = self.context.members_of(&self.key);
+        let all = self.members();
         let present: BTreeSet<&String> =
             all.iter().chain(batch).filter_map(|it| it.metadata.uid.as_ref()).collect();
         let uids = self.ledger.entries().map(|(uid, _)| uid);
@@ -196,7 +197,12 @@ impl UserReconciler {
         }
         let found: Vec<_> = concurrently(reads).collect().await;
         for (uid, found) in found {
-            let is_same = |it: &KafkaUser| it.uid().as_ref() == Some(&uid) && it.key() == self.key;
+            let is_obsolete =
+                self.ledger.get(&uid).is_some_and(|it| self.is_of_another_cluster(it));
+            // A resource that has moved keeps its access, also before the watch cache shows it.
+            let is_same = |it: &KafkaUser| {
+                it.uid().as_ref() == Some(&uid) && (it.key() == self.key || !is_obsolete)
+            };
             match found {
                 Ok(Some(found)) if self.is_restored(&uid, &found) => {
                     self.record_successor(&uid, &found);
@@ -204,7 +210,7 @@ impl UserReconciler {
                 }
                 Ok(found) if !found.as_ref().is_some_and(is_same) => {
                     // After a restore, a resource may have a new UID or not be applied yet.
-                    if self.ledger.get(&uid).is_some_and(|it| self.is_of_another_cluster(it)) {
+                    if is_obsolete {
                         self.ledger.remove(&uid);
                     } else {
                         self.ledger.mark_deleted(&uid);
@@ -234,7 +240,7 @@ impl UserReconciler {
     }
 
     /// Whether an entry was made for an earlier Kafka cluster of the same name.
-    fn is_of_another_cluster(&self, entry: &Entry) -> bool {
+    pub(super) fn is_of_another_cluster(&self, entry: &Entry) -> bool {
         let id = self.cluster_id();
         id.is_some() && entry.cluster_id.is_some() && entry.cluster_id != id
     }

@@ -99,7 +99,11 @@ impl UserReconciler {
                     || self.revocations.get(&user.name).is_some_and(|it| it.released_by == uid);
                 due.extend((!is_done).then_some((user, Cause::Released)));
             } else if is_loaded && self.is_requested(user) {
-                requesting.push(user);
+                if self.owes_revocation(resource) {
+                    due.push((user, Cause::Requested));
+                } else {
+                    requesting.push(user);
+                }
             } else if is_loaded && has_certificate && !revocation::is_tls(resource) {
                 due.push((user, Cause::TypeChanged));
             }
@@ -169,14 +173,7 @@ impl UserReconciler {
             self.change_record(&user.name, resource.namespace(), raise);
             tracing::info!(user = user.name, ?cause, "revoking the user's credentials");
             if *cause != Cause::Released {
-                self.ledger.update(&uid, |entry| {
-                    entry.revoke = entry.revoke.max(Some(revocation::requested(resource)));
-                    entry.has_certificate = Some(revocation::is_tls(resource));
-                    let is_chosen = resource.spec.authentication.password_from.is_some();
-                    if is_chosen && *cause == Cause::Requested {
-                        entry.revoked_source = Some(String::new());
-                    }
-                });
+                self.record_revocation(user, *cause);
             }
         }
         let saved = if due.is_empty() { Ok(()) } else { self.save_records().await };
@@ -196,6 +193,29 @@ impl UserReconciler {
             observed.revoked.insert(user.name.clone(), revoked);
         }
         Ok(saved)
+    }
+
+    /// Updates the ledger entry of a user whose credentials are revoked. A departed user gets no
+    /// new ones, so it is released next.
+    fn record_revocation(&mut self, user: &User, cause: Cause) {
+        let (resource, is_requested) = (&*user.resource, cause == Cause::Requested);
+        let ends = is_requested && self.is_departed(resource);
+        self.ledger.update(&resource.uid().unwrap_or_default(), |entry| {
+            entry.revoke = entry.revoke.max(Some(revocation::requested(resource)));
+            entry.has_certificate = Some(revocation::is_tls(resource));
+            entry.owes_revocation = false;
+            entry.is_deleted |= ends;
+            if is_requested && resource.spec.authentication.password_from.is_some() {
+                entry.revoked_source = Some(String::new());
+            }
+        });
+    }
+
+    /// Whether another cluster may have written the Secret, which then does not show whether this
+    /// one has carried out `authentication.revoke`.
+    fn owes_revocation(&self, resource: &KafkaUser) -> bool {
+        let entry = resource.uid().and_then(|uid| self.ledger.get(&uid));
+        self.is_departed(resource) || entry.is_some_and(|it| it.owes_revocation)
     }
 
     /// Stores the records that the brokers lack, in a reconciliation without users. Returns false

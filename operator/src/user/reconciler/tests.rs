@@ -1,5 +1,6 @@
 mod broker_tenants;
 mod leak;
+mod moves;
 mod pacing;
 mod property;
 mod restore;
