@@ -3,9 +3,11 @@
 //! One worker per Kafka cluster manages all of its topics. Changes are reconciled in batches, with
 //! one request of each type per batch. A periodic full resync detects drift in Kafka.
 
+mod adoption;
 mod apply;
 mod finalizer;
 mod linked;
+mod moved;
 mod observe;
 mod plan;
 mod reconciler;

@@ -168,6 +168,27 @@ impl LagClient {
         timeout(TARGET_TIMEOUT, Box::pin(copies)).await.ok()?
     }
 
+    /// The number of offsets in each of the existing `topics`, which is at least its number of
+    /// records.
+    pub(crate) async fn record_counts(
+        &self,
+        topics: &[String],
+    ) -> Result<BTreeMap<String, i64>, ClientError> {
+        let metadata = self.0.metadata(Some(topics)).await?;
+        let all: Vec<_> = topics.iter().filter_map(|it| metadata.partitions(it).ok()).collect();
+        let at = |time: i64| all.iter().flatten().map(|it| (it.clone(), time)).collect();
+        let (earliest, latest): (Positions, Positions) = (at(EARLIEST), at(LATEST));
+        let starts = self.0.offsets(&metadata, &earliest, Isolation::Uncommitted).await?;
+        let ends = self.0.offsets(&metadata, &latest, Isolation::Uncommitted).await?;
+        let mut counts: BTreeMap<String, i64> = BTreeMap::new();
+        for (partition, end) in ends {
+            let start = starts.get(&partition).copied().unwrap_or_default();
+            let count = counts.entry(partition.0).or_default();
+            *count = count.saturating_add(end.saturating_sub(start).max(0));
+        }
+        Ok(counts)
+    }
+
     /// The existing `topics` in which every partition ends at offset 0.
     async fn never_written(&self, topics: &[String]) -> Result<BTreeSet<String>, ClientError> {
         if topics.is_empty() {

@@ -37,8 +37,8 @@ pub(super) struct SchemaPlanner<'a> {
 }
 
 impl<'a> SchemaPlanner<'a> {
-    /// The oldest of `all` resources with a subject owns it. One that is being deleted yields, so
-    /// that renaming a resource keeps the subject.
+    /// Of `all` resources with a subject, the one that has registered it owns it, and otherwise the
+    /// oldest. One that is being deleted yields, so that renaming a resource keeps the subject.
     pub(super) fn new(
         cluster: Option<&'a ClusterView>,
         decisions: &'a TenancyDecisions,
@@ -46,7 +46,9 @@ impl<'a> SchemaPlanner<'a> {
     ) -> Self {
         let mut ranked: Vec<&KafkaSchema> = all.iter().map(AsRef::as_ref).collect();
         ranked.retain(|it| !decisions.foreign.contains(&uid(it)));
-        ranked.sort_by_cached_key(|it| (is_leaving(it), it.creation_timestamp(), it.full_name()));
+        ranked.sort_by_cached_key(|it| {
+            (is_leaving(it), !is_registered(it), it.creation_timestamp(), it.full_name())
+        });
         let mut owners = BTreeMap::new();
         for schema in ranked {
             owners.entry(schema.subject()).or_insert(schema);
@@ -88,8 +90,8 @@ impl<'a> SchemaPlanner<'a> {
         let owner = self.owners.get(schema.subject()).filter(|it| it.uid() != schema.uid())?;
         let (subject, (namespace, name)) = (schema.subject(), owner.full_name());
         let message = format!(
-            "subject {subject} belongs to KafkaSchema {namespace}/{name}, which is older: delete \
-             this resource, and edit that one to add a version"
+            "subject {subject} belongs to KafkaSchema {namespace}/{name}, which claimed it first: \
+             delete this resource, and edit that one to add a version"
         );
         Some(Health::stalled(Reason::SubjectTaken, message))
     }
@@ -117,6 +119,12 @@ impl<'a> SchemaPlanner<'a> {
             .and_then(ClusterView::stopped)
             .or_else(|| Some(Health::reconciling(Reason::WaitingForCluster, message)))
     }
+}
+
+/// Whether the status shows a schema in the resource's current cluster.
+fn is_registered(schema: &KafkaSchema) -> bool {
+    let status = schema.status.as_ref();
+    status.is_some_and(|it| it.id.is_some() && !schema.has_left(it.cluster_ref.as_ref()))
 }
 
 pub(super) fn uid(schema: &KafkaSchema) -> String {

@@ -81,7 +81,7 @@ impl Reconciler for SchemaReconciler {
         let all = self.context.members_of(&self.key);
         let tenants = self.context.cross_namespace(&self.key, batch.iter().copied());
         let grants = self.context.grants(&self.key, &tenants).await;
-        let decisions = check_tenancy(
+        let mut decisions = check_tenancy(
             &tenants,
             &self.key,
             grants,
@@ -89,6 +89,9 @@ impl Reconciler for SchemaReconciler {
             |_| ClaimState::New,
             |_| Amounts::default(),
         );
+        if !self.context.cluster_exists(&self.key) {
+            decisions.report_missing(&self.key);
+        }
         let deletes = batch.iter().any(|schema| is_leaving(schema));
         let is_gone = deletes && self.context.preserves_data(&self.key).await?;
         let cluster = self.context.cluster(&self.key).filter(|_| !is_gone);
@@ -140,7 +143,7 @@ impl SchemaReconciler {
         planner: &SchemaPlanner<'_>,
     ) -> Result<(), ReconcileError> {
         let (uid, api) = (uid(schema), self.context.api_of(schema));
-        let before = self.written.get(&uid).or(schema.status.as_ref()).cloned().unwrap_or_default();
+        let before = status::last(schema, self.written.get(&uid));
         let mut status = before.clone();
         let step = planner.step(schema, &before);
         let needs_registry = matches!(step, SchemaStep::Register | SchemaStep::Delete);
@@ -172,7 +175,7 @@ impl SchemaReconciler {
         }
         status::complete(&mut status, schema, &health, Timestamp::now());
         if status != before {
-            patch::status(&api, schema, &status).await?;
+            patch::status_in(&api, schema, schema.cluster_ref(), &status).await?;
             self.context.events.stall(schema, &before.conditions, &status.conditions).await;
             self.written.insert(uid, status);
         }

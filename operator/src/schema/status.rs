@@ -8,7 +8,17 @@ use jiff::Timestamp;
 
 use super::plan::is_leaving;
 use crate::condition::{Health, UNOBSERVED_MAX};
+use crate::managed::ManagedResource;
 use crate::reason::Reason;
+
+/// The latest of the `written` and the stored status. It is empty if it describes another cluster,
+/// whose ID would let the resource delete a subject that it never managed.
+pub(super) fn last(schema: &KafkaSchema, written: Option<&KafkaSchemaStatus>) -> KafkaSchemaStatus {
+    let stored = schema.status.as_ref();
+    let latest = stored.and_then(|it| it.observed_generation);
+    let last = written.filter(|it| it.observed_generation >= latest).or(stored);
+    last.filter(|it| !schema.has_left(it.cluster_ref.as_ref())).cloned().unwrap_or_default()
+}
 
 /// The health of a registered schema.
 pub(super) fn registered(status: &KafkaSchemaStatus) -> Health {
@@ -52,5 +62,6 @@ pub(super) fn complete(
     status.observed_generation = schema.metadata.generation;
     let health = health.with_grace(&status.conditions, now);
     status.conditions = health.conditions(&status.conditions, schema.metadata.generation, now);
+    status.cluster_ref = Some(schema.resolved_ref());
     status.subject = Some(schema.subject().to_owned());
 }

@@ -255,3 +255,37 @@ async fn starts_once_crd_and_rbac_exist() {
         assert_eq!(result.is_ok(), matches!(fault, Fault::None));
     }
 }
+
+/// Gives a resource the status that it had in another cluster.
+fn move_in(world: &World, id: Id<'_>) {
+    let mut schema = world.api.get(SCHEMAS, id).unwrap();
+    let cluster = json!({"name": "lost", "namespace": "kafka"});
+    schema["status"] = json!({"clusterRef": cluster, "id": 7, "version": 7});
+    world.api.put(SCHEMAS, id, schema);
+}
+
+#[tokio::test(start_paused = true)]
+async fn moved_schema_takes_no_subject_from_its_holder() {
+    let mut world = World::new().await;
+    world.apply(A, "subject: b, clusterRef: {name: lost}");
+    world.apply(B, "");
+    world.sync().await;
+    move_in(&world, A);
+    world.apply(A, "clusterRef: {name: events}");
+    world.sync().await;
+    let states = [world.state(A), world.state(B)];
+    assert_eq!(states, ["Stalled SubjectTaken null", "Ready Registered 1"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn moved_schema_deletes_no_subject_before_adopting_it() {
+    let mut world = World::new().await;
+    world.apply(A, "");
+    world.sync().await;
+    world.api.remove(SCHEMAS, A);
+    world.apply(A, DELETE);
+    move_in(&world, A);
+    world.delete(A);
+    world.sync().await;
+    assert_eq!((&*world.state(A), world.subjects().len()), ("gone", 1));
+}

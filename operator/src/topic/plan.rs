@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_metadata::machines::Machines;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::linked;
 use super::observe::ObservedTopics;
 use super::step::TopicStep;
-use super::validate::{Intent, Topic};
+use super::validate::{Intent, Topic, is_paused};
+use super::{linked, moved};
 use crate::kafka::{
     ALL_REPLICAS, ApiError, ConfigChange, Configs, NewTopic, Partition, THROTTLED_REPLICAS,
     TopicState,
@@ -34,6 +34,8 @@ pub(super) fn plan(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
     match (topic.intent, state) {
         (Intent::Release, _) | (Intent::Delete, None) => TopicStep::Release,
         (Intent::Delete, Some(state)) => delete(topic, state, observed),
+        (Intent::Exist, _) if is_paused(&topic.resource) => TopicStep::Pause,
+        (Intent::Exist, None) if topic.moved_from.is_some() => moved::not_found(&topic.resource),
         (Intent::Exist, None) => create(&with_defaults(topic, observed), observed),
         (Intent::Exist, Some(state)) => update(topic, state, observed),
     }
@@ -427,6 +429,7 @@ pub(super) fn gather(steps: &BTreeMap<String, TopicStep>) -> Requests {
             }
             TopicStep::Delete(id) => requests.delete.push((name.clone(), *id)),
             TopicStep::Nothing
+            | TopicStep::Pause
             | TopicStep::Release
             | TopicStep::Wait { .. }
             | TopicStep::Stall { .. } => {}

@@ -21,8 +21,8 @@ use super::requirements::requirements;
 use super::step::TopicStep;
 use super::unmanaged::{TenantTopics, claimed};
 use super::usage::{UsageReporter, carry_over};
-use super::validate::{Intent, Topic, claimants, superseded, validate};
-use super::{FINALIZER, finalizer, status, tenancy};
+use super::validate::{Intent, Topic, claimants, is_paused, superseded, validate};
+use super::{FINALIZER, adoption, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNOBSERVED_MAX};
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
@@ -170,9 +170,8 @@ impl TopicReconciler {
 
     fn topic(&self, resource: &Arc<KafkaTopic>) -> Topic {
         let mut topic = validate(resource);
-        if let Some(written) = resource.uid().and_then(|uid| self.written.get(&uid)) {
-            topic.taken_over_id.clone_from(&written.topic_id);
-            topic.copied_configs.clone_from(&written.copied_configs);
+        if let Some(status) = self.last_status(resource) {
+            topic.recall(status);
         }
         topic
     }
@@ -191,7 +190,13 @@ impl TopicReconciler {
             return TenancyDecisions::default();
         }
         let mut grants = self.context.grants(&self.key, &tenant_resources).await;
-        self.load_tenant_topics(&grants, full).await;
+        // A paused topic is charged its actual size, which a lowered spec no longer shows.
+        let is_edited = |topic: &KafkaTopic| {
+            let observed = self.last_status(topic).and_then(|it| it.observed_generation);
+            observed != topic.metadata.generation
+        };
+        let recounts = full || tenant_resources.iter().any(|it| is_paused(it) && is_edited(it));
+        self.load_tenant_topics(&grants, recounts).await;
         if self.tenant_topics.is_none() {
             // Usage is not known yet, so limits cannot be checked.
             let is_limited =
@@ -227,6 +232,9 @@ impl TopicReconciler {
             UsageKind::Topics,
             std::mem::take(&mut decisions.used),
         );
+        if !self.context.cluster_exists(&self.key) {
+            decisions.report_missing(&self.key);
+        }
         decisions
     }
 
@@ -251,12 +259,12 @@ impl TopicReconciler {
     }
 
     /// Lists tenants' topics in Kafka, if any limit applies to them.
-    async fn load_tenant_topics(&mut self, grants: &Grants, full: bool) {
+    async fn load_tenant_topics(&mut self, grants: &Grants, recounts: bool) {
         if !grants.values().flatten().any(Grant::has_limits_for_topics) {
             self.tenant_topics = None;
             return;
         }
-        let is_due = full || self.tenant_topics.is_none();
+        let is_due = recounts || self.tenant_topics.is_none();
         let is_serving = self.context.cluster_serves(&self.key);
         if !is_due || !is_serving || self.context.trust(&self.key).is_err() {
             return;
@@ -319,6 +327,7 @@ impl TopicReconciler {
         };
         let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
+        let existing: BTreeSet<String> = observed.topics.keys().cloned().collect();
         let mut steps: BTreeMap<String, TopicStep> =
             owned.iter().map(|topic| (topic.name.clone(), plan::plan(topic, &observed))).collect();
         let rejected = tenancy::rejected(&owned, decisions);
@@ -354,7 +363,10 @@ impl TopicReconciler {
                 Some(TopicReport { topic: topic.clone(), release, finalizer_added: false, status })
             }
         };
-        Ok(topics.iter().filter_map(outcome).collect())
+        let reports: Vec<TopicReport> = topics.iter().filter_map(outcome).collect();
+        let adopted = adopted(&reports, &existing);
+        Box::pin(adoption::report(&self.context, &self.key, &adopted)).await;
+        Ok(reports)
     }
 
     /// Sends the requests and returns each topic's remaining step.
@@ -582,17 +594,27 @@ impl TopicReconciler {
             || last_status.is_none_or(|last_status| !is_same_status(last_status, &outcome.status))
     }
 
-    /// The status that was written last.
+    /// The status that was written last, if it describes this cluster.
     fn last_status<'a>(&'a self, resource: &'a KafkaTopic) -> Option<&'a KafkaTopicStatus> {
         let written = resource.uid().and_then(|uid| self.written.get(&uid));
-        written.or(resource.status.as_ref())
+        // The worker of another cluster has written a later one if the resource was away.
+        let stored = resource.status.as_ref();
+        let latest = stored.and_then(|it| it.observed_generation);
+        let last = written.filter(|it| it.observed_generation >= latest).or(stored);
+        last.filter(|it| !resource.has_left(it.cluster_ref.as_ref()))
     }
+}
+
+/// The topics of the `reports` that were just taken over, and were `existing` before any change.
+fn adopted<'a>(reports: &'a [TopicReport], existing: &BTreeSet<String>) -> Vec<&'a Topic> {
+    let first = reports.iter().filter(|it| adoption::is_first(&it.topic, &it.status));
+    first.map(|it| &it.topic).filter(|topic| existing.contains(&topic.name)).collect()
 }
 
 /// The health of a resource whose topic is managed by another resource.
 fn conflict_health(topic: &Topic, owner: &str) -> Health {
     let message = format!(
-        "topic {} belongs to KafkaTopic {owner}, which is older: delete this resource, or \
+        "topic {} belongs to KafkaTopic {owner}, which claimed it first: delete this resource, or \
          recreate it with a different topicName",
         topic.name
     );
@@ -647,7 +669,7 @@ async fn write(api: &Api<KafkaTopic>, outcome: &TopicReport) -> kube::Result<()>
     if outcome.release {
         return Ok(());
     }
-    patch::status(api, resource, &outcome.status).await
+    patch::status_in(api, resource, resource.cluster_ref(), &outcome.status).await
 }
 
 #[cfg(test)]

@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use barnabas_crds::KafkaTopicStatus;
+use barnabas_crds::labels::PAUSED;
 use jiff::Timestamp;
 
 use super::linked;
 use super::observe::ObservedTopics;
 use super::plan::only_moves;
 use super::step::TopicStep;
-use super::validate::{Intent, Topic};
+use super::validate::{Intent, Topic, is_paused};
 use crate::condition::Health;
 use crate::kafka::{Assignment, Partition, TopicState};
+use crate::managed::ManagedResource;
 use crate::reason::Reason;
 use crate::tenant::{Warning, warn};
 
@@ -55,6 +57,7 @@ pub(super) fn status(
             };
             Health::reconciling(Reason::Changing, message)
         }
+        TopicStep::Pause => paused(topic, state),
         TopicStep::Delete(_) | TopicStep::Release => {
             Health::reconciling(Reason::Deleting, "the resource is being deleted")
         }
@@ -96,6 +99,18 @@ pub(super) fn status(
     let before = topic.resource.status.as_ref().map_or_default(|it| &it.conditions[..]);
     warn(&mut status.conditions, warning.as_slice(), before, now);
     status
+}
+
+/// A paused topic that clients can use is ready, so that the pause blocks no GitOps sync.
+fn paused(topic: &Topic, state: Option<&TopicState>) -> Health {
+    let message = |effect: &str| format!("{effect} until the annotation {PAUSED} is removed");
+    match state.filter(|state| topic.has_taken_over(state)).map(|it| as_specified(it, None)) {
+        None => Health::reconciling(Reason::Paused, message("no topic is created or adopted")),
+        Some(health) if health.ready.0 => {
+            Health::ready(Reason::Paused, message("the spec is not applied"))
+        }
+        Some(health) => health,
+    }
 }
 
 /// Warns if a topic without `replicas` has fewer than it would be created with now.
@@ -195,6 +210,9 @@ fn with_conditions(
     let before = topic.resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let generation = topic.resource.metadata.generation;
     status.observed_generation = generation;
+    status.cluster_ref = Some(topic.resource.resolved_ref());
+    status.moved_from = topic.moved_from.clone().filter(|_| status.topic_id.is_none());
+    status.paused = is_paused(&topic.resource).then_some(true);
     status.conditions = health.with_grace(before, now).conditions(before, generation, now);
     status
 }

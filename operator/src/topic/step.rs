@@ -30,6 +30,8 @@ pub(super) enum TopicStep {
         /// The condition message.
         message: String,
     },
+    /// Leave the topic as it is, because the resource is paused.
+    Pause,
     /// Delete the topic along with its resource.
     Delete(Uuid),
     /// Remove the finalizer. Nothing is left to do in Kafka.

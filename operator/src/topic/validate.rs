@@ -4,10 +4,12 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::{DeletionPolicy, KafkaTopic, Placement, config};
+use barnabas_crds::labels::PAUSED;
+use barnabas_crds::topic::ClusterRef;
+use barnabas_crds::{DeletionPolicy, KafkaTopic, KafkaTopicStatus, Placement, config};
 use kube::ResourceExt;
 
-use super::FINALIZER;
+use super::{FINALIZER, moved};
 use crate::kafka::{Configs, TopicState};
 
 /// The desired state of a topic.
@@ -34,6 +36,8 @@ pub(super) struct Topic {
     pub taken_over_id: Option<String>,
     /// `status.copiedConfigs`.
     pub copied_configs: Vec<String>,
+    /// `status.movedFrom`.
+    pub moved_from: Option<ClusterRef>,
 }
 
 /// The desired lifecycle state of a topic.
@@ -48,6 +52,14 @@ pub(super) enum Intent {
 }
 
 impl Topic {
+    /// Takes what the resource manages from its last status.
+    pub(super) fn recall(&mut self, status: &KafkaTopicStatus) {
+        self.taken_over_id.clone_from(&status.topic_id);
+        self.copied_configs.clone_from(&status.copied_configs);
+        self.moved_from.clone_from(&status.moved_from);
+        self.intent = intent(&self.resource, self.moved_from.is_some());
+    }
+
     /// Whether the resource already manages this topic.
     #[must_use]
     pub(super) fn has_taken_over(&self, state: &TopicState) -> bool {
@@ -71,6 +83,7 @@ impl Topic {
         match (deletes, self.has_finalizer()) {
             (true, false) => is_managed.then_some(true),
             (false, true) => Some(false),
+            (true, true) if self.moved_from.is_some() && !is_managed => Some(false),
             _ => None,
         }
     }
@@ -79,13 +92,9 @@ impl Topic {
 /// The typed form of a resource.
 #[must_use]
 pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
+    let resource = &moved::localized(resource);
     let spec = &resource.spec;
-    let intent = match (&resource.metadata.deletion_timestamp, spec.deletion_policy) {
-        (None, _) => Intent::Exist,
-        (Some(_), DeletionPolicy::Retain) => Intent::Release,
-        (Some(_), DeletionPolicy::Delete) => Intent::Delete,
-    };
-    Topic {
+    let mut topic = Topic {
         resource: Arc::clone(resource),
         name: resource.topic_name().to_owned(),
         partitions: spec.partitions,
@@ -94,10 +103,30 @@ pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
         tenant_pools: Vec::new(),
         default_replicas: None,
         configs: configs(resource),
-        intent,
-        taken_over_id: resource.status.as_ref().and_then(|status| status.topic_id.clone()),
-        copied_configs: resource.status.iter().flat_map(|it| it.copied_configs.clone()).collect(),
+        intent: intent(resource, false),
+        taken_over_id: None,
+        copied_configs: Vec::new(),
+        moved_from: None,
+    };
+    if let Some(status) = &resource.status {
+        topic.recall(status);
     }
+    topic
+}
+
+/// A resource that `is_moving` has neither created nor adopted a topic of its current cluster.
+fn intent(resource: &KafkaTopic, is_moving: bool) -> Intent {
+    match (&resource.metadata.deletion_timestamp, resource.spec.deletion_policy) {
+        (None, _) => Intent::Exist,
+        (Some(_), DeletionPolicy::Delete) if !is_moving => Intent::Delete,
+        (Some(_), _) => Intent::Release,
+    }
+}
+
+/// Whether the resource has the annotation [`PAUSED`].
+#[must_use]
+pub(super) fn is_paused(resource: &KafkaTopic) -> bool {
+    resource.annotations().get(PAUSED).is_some_and(|value| value == "true")
 }
 
 /// The configs of the spec, as Kafka stores them.
@@ -115,14 +144,16 @@ pub(super) fn claimants(mut all: Vec<Arc<KafkaTopic>>, topics: &[Topic]) -> Vec<
     all
 }
 
-/// Maps the UID of each resource whose topic has another owner to that owner's name. The oldest
-/// resource wins. A resource being deleted yields, so that renaming a resource keeps the records.
+/// Maps the UID of each resource whose topic has another owner to that owner's name. The resource
+/// that manages the topic wins, even against an older one that moves in, and otherwise the oldest.
+/// A resource being deleted yields, so that renaming a resource keeps the records.
 #[must_use]
 pub(super) fn superseded(resources: &[Arc<KafkaTopic>]) -> BTreeMap<String, String> {
     let mut by_age: Vec<&Arc<KafkaTopic>> = resources.iter().collect();
     by_age.sort_by_cached_key(|resource| {
         let is_leaving = resource.metadata.deletion_timestamp.is_some();
-        (is_leaving, resource.creation_timestamp(), resource.name_any(), resource.namespace())
+        let rank = (is_leaving, !moved::holds_topic(resource));
+        (rank, resource.creation_timestamp(), resource.name_any(), resource.namespace())
     });
     let mut owners: BTreeMap<&str, String> = BTreeMap::new();
     let mut superseded = BTreeMap::new();

@@ -198,3 +198,15 @@ async fn cross_namespace_topic_waits_for_its_grant() {
     let conditions = &written[0].body[1]["value"]["conditions"];
     assert_eq!(conditions[1]["reason"], "WaitingForTenant", "{conditions}");
 }
+
+#[tokio::test]
+async fn old_cluster_does_not_overwrite_status_of_moved_topic() {
+    let (mut worker, api) = worker(vec![topic("a", &json!({}))]);
+    let mut moved = api.get("kafkatopics", ("kafka", "a")).unwrap();
+    moved["spec"]["clusterRef"]["name"] = json!("restored");
+    api.put("kafkatopics", ("kafka", "a"), moved.clone());
+    set_cluster(&mut worker, crate::cluster::fixtures::resource());
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kube(_))));
+    assert_eq!(api.get("kafkatopics", ("kafka", "a")).unwrap()["status"], moved["status"]);
+}

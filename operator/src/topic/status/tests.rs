@@ -182,3 +182,26 @@ fn remembers_copied_configs_for_brokers_without_links() {
         Arc::make_mut(&mut stored).status = Some(status);
     }
 }
+
+#[test]
+fn pause_stops_changes_but_not_deletion() {
+    let spec = json!({"clusterRef": {"name": "events"}, "deletionPolicy": "Delete"});
+    let mut paused = Arc::unwrap_or_clone(resource(&spec));
+    paused.metadata.annotations = Some([(super::PAUSED.to_owned(), "true".to_owned())].into());
+    let (found, missing) = (observed(3, &[("retention.ms", "5")]), ObservedTopics::default());
+    let id = Some(found.topics["orders"].as_ref().unwrap().id.to_string());
+    for (taken_over_id, found, ready) in
+        [(id.clone(), &found, "True"), (id.clone(), &missing, "False"), (None, &found, "False")]
+    {
+        let topic = Topic { taken_over_id, ..validate(&Arc::new(paused.clone())) };
+        assert_eq!(plan(&topic, found), TopicStep::Pause);
+        let status = status(&topic, found, &TopicStep::Pause, Timestamp::UNIX_EPOCH);
+        assert_eq!((status.paused, &status.topic_id), (Some(true), &topic.taken_over_id));
+        let condition = &status.conditions[0];
+        assert_eq!((&*condition.status, &*condition.reason), (ready, "Paused"));
+    }
+    paused.metadata.deletion_timestamp =
+        Some(serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap());
+    let topic = Topic { taken_over_id: id, ..validate(&Arc::new(paused)) };
+    assert!(matches!(plan(&topic, &found), TopicStep::Delete(_)));
+}
