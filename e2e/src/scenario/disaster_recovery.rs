@@ -1,6 +1,8 @@
 //! A namespace is deleted with its volumes. Its manifests are applied with `restoreFrom` in another
 //! namespace, under another cluster name.
 
+pub(super) mod teams;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::ops::Range;
