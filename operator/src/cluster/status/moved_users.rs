@@ -18,13 +18,15 @@ pub(super) fn report(
     before: &[Condition],
     now: Timestamp,
 ) {
-    conditions.retain(|it| it.reason != Reason::MovedUsers);
-    if let Some(other) = conditions.iter_mut().find(|it| it.type_ == WARNING)
-        && let Some(at) = other.message.find(&format!(". {}: ", Reason::MovedUsers))
-    {
-        other.message.truncate(at);
+    let mut warnings = Warning::all_in(conditions);
+    let count = warnings.len();
+    warnings.retain(|it| it.reason != Reason::MovedUsers);
+    if users.is_empty() && warnings.len() == count {
+        return;
     }
-    warn(conditions, warning(users).as_slice(), before, now);
+    warnings.extend(warning(users));
+    conditions.retain(|it| it.type_ != WARNING);
+    warn(conditions, &warnings, before, now);
 }
 
 fn warning(users: &MovedUsers) -> Option<Warning> {
