@@ -79,6 +79,12 @@ use crate::config::{self, Configs};
         description = "Approximate bytes consumed per second"
     ),
     printcolumn(
+        name = "Paused",
+        type_ = "boolean",
+        json_path = ".status.paused",
+        description = "Whether the operator leaves the topic unchanged"
+    ),
+    printcolumn(
         name = "Stalled",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Stalled\")].reason",
@@ -93,6 +99,12 @@ use crate::config::{self, Configs};
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
+    validation = Rule::new(
+        "self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || \
+         has(oldSelf.status.clusterRef) || !has(oldSelf.status.topicId)"
+    )
+    .message("clusterRef cannot change until the operator has set status.clusterRef: upgrade the \
+              operator, or wait for it"),
     validation = Rule::new(
         "has(self.spec.topicName) || (size(self.metadata.name) <= 249 && self.metadata.name != '.')"
     )
@@ -135,13 +147,8 @@ use crate::config::{self, Configs};
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaTopicSpec {
-    /// The KafkaCluster that the topic belongs to. Immutable.
-    #[x_kube(
-        validation = Rule::new("self == oldSelf").message(
-            "clusterRef cannot change: restore it. If this KafkaTopic was never Ready, delete it \
-             and apply it again"
-        )
-    )]
+    /// The KafkaCluster that the topic belongs to. After a change, the resource adopts the topic of
+    /// that cluster, and never creates it. The topic in the previous cluster is kept.
     pub cluster_ref: ClusterRef,
 
     /// The topic name in Kafka. Defaults to `metadata.name`. Immutable.
@@ -265,6 +272,20 @@ pub struct KafkaTopicStatus {
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
+
+    /// The KafkaCluster that this status describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_ref: Option<ClusterRef>,
+
+    /// The KafkaCluster that had the topic before `spec.clusterRef` changed. Set until the resource
+    /// adopts a topic again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_from: Option<ClusterRef>,
+
+    /// Whether the annotation `kafka.barnabas.dev/paused` keeps the operator from creating or
+    /// changing the topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paused: Option<bool>,
 
     /// The topic's name in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]

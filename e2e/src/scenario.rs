@@ -307,6 +307,11 @@ const BUCKET: &[Scenario] = &[
         run: tiered_storage::bucket_outage,
     },
     Scenario {
+        name: "team-recovery",
+        isolation: Isolation::ALONE,
+        run: disaster_recovery::teams::run,
+    },
+    Scenario {
         name: "tiered-volume-loss",
         isolation: Isolation::ALONE,
         run: tiered_storage::volume_loss,

@@ -8,6 +8,7 @@ pub(crate) mod damage;
 pub(crate) mod drains;
 pub(crate) mod exposure;
 mod machines;
+mod moved_users;
 pub(crate) mod moves;
 mod peers;
 mod plan;

@@ -42,6 +42,13 @@ pub(crate) async fn store_status(
     status.format_version = status.format_version.or(before.format_version);
     status.extensions = status.extensions.or(before.extensions);
     status.unclean_elections = status.unclean_elections.or(before.unclean_elections);
+    let moved = context.admins.connections().moved_users(&crate::cluster::key_of(cluster));
+    super::moved_users::report(
+        &mut status.conditions,
+        &moved,
+        &before.conditions,
+        context.io.now(),
+    );
     let warning = status.conditions.iter().find(|it| it.type_ == WARNING).cloned();
     status.conditions = health.conditions(&before.conditions, generation, context.io.now());
     status.conditions.extend(warning.map(|it| Condition { observed_generation: generation, ..it }));
