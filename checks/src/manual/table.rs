@@ -186,7 +186,6 @@ const OPERATIONS: Section = &[
             ),
             ("backup list", RunBy(Commands)),
             ("topic restore", RunBy(Commands)),
-            ("hold.listeners", RunBy(Commands)),
         ],
     ),
     (
@@ -294,16 +293,10 @@ const OPERATIONS: Section = &[
     ("docs/security/oidc.md", &[("JAVA_TOOL_OPTIONS", RunBy(ServiceAccounts))]),
     (
         "docs/security/teams.md",
-        &[
-            (
-                "--user app tenant usage",
-                Skipped("it needs a tenant namespace: the stage `cli` runs `tenant usage`"),
-            ),
-            ("tenant create", RunBy(Commands)),
-            ("tenant alter", RunBy(Commands)),
-            ("tenant usage", RunBy(Commands)),
-            ("feature downgrade", RunBy(Commands)),
-        ],
+        &[(
+            "--user app tenant usage",
+            Skipped("it needs a tenant namespace: the stage `cli` runs `tenant usage`"),
+        )],
     ),
     (
         "docs/security/tls.md",
@@ -312,6 +305,16 @@ const OPERATIONS: Section = &[
 ];
 
 const STANDALONE: Section = &[
+    ("docs/standalone/backups.md", &[("hold.listeners", RunBy(Commands))]),
+    (
+        "docs/standalone/tenants.md",
+        &[
+            ("tenant create", RunBy(Commands)),
+            ("tenant alter", RunBy(Commands)),
+            ("tenant usage", RunBy(Commands)),
+            ("feature downgrade", RunBy(Commands)),
+        ],
+    ),
     (
         "docs/standalone/run.md",
         &[

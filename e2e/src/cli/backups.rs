@@ -184,7 +184,7 @@ fn release(dev: &Dev<'_>, dir: &Path) -> Result<()> {
     until("the user is restored", VISIBLE_TIMEOUT, || {
         row(&dev.cli.json("user list")?, "name", &json!("bob")).map(|_| None)
     })?;
-    Page::section("docs/data/backups.md", "Review access first", DocTest::Commands)?
+    Page::section("docs/standalone/backups.md", "Review access first", DocTest::Commands)?
         .run_last(&dev.shell(dir, Vec::new())?, "hold.listeners")?;
     dev.await_backup("orders-old", 3)?;
     expect_records(&dev.cli, "orders-old", FIRST_RECORDS)

@@ -55,7 +55,7 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     let shell = Shell::new(home.path(), Vec::new());
     let mut program = Command::new(std::path::absolute(program)?);
     shell.install("barnabas", program.args(["--bootstrap", &cli.bootstrap]))?;
-    let mut page = Page::open("docs/security/teams.md", DocTest::Commands)?;
+    let mut page = Page::open("docs/standalone/tenants.md", DocTest::Commands)?;
     let disabled = json!({"name": EXTENSIONS, "level": 0});
 
     cli.run("tenant create shop --dry-run")?;
