@@ -9,6 +9,7 @@ use clap::Args;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde::Deserialize;
+use serde_json::Map;
 
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -21,7 +22,8 @@ const CA_ENTRY: &str = "ca.crt";
 #[derive(Debug, Default, Args)]
 pub(crate) struct BucketArguments {
     /// The cluster's bucket and prefix, as an `s3://`, `gs://`, `az://` or `file://` URL. Defaults
-    /// to the KafkaCluster's `tieredStorage`, whose settings and Secrets the other flags override.
+    /// to the KafkaCluster's `tieredStorage` and its Secrets. Another endpoint, region or account
+    /// needs your own credentials.
     url: Option<String>,
     /// Endpoint of the object store, if it is not the provider's default.
     #[arg(long, value_name = "URL")]
@@ -51,7 +53,8 @@ impl BucketArguments {
                 let namespace = kubernetes.namespace().await?;
                 let cluster = kubernetes.cluster_in(&namespace).await?;
                 let settings = self.cluster_settings(&namespace, &cluster).await?;
-                print_note(&format!("reading the backups in {}", settings.url));
+                let at = settings.endpoint.as_ref().map_or_default(|it| format!(" at {it}"));
+                print_note(&format!("reading the backups in {}{at}", settings.url));
                 settings
             }
             (None, None) => {
@@ -93,7 +96,22 @@ impl BucketArguments {
             Error::NotFound(format!("KafkaCluster {name} has no tieredStorage, and so no backups"))
         })?;
         let mut settings = self.settings(&url)?;
-        settings.endpoint = settings.endpoint.or(access.endpoint.as_deref().map(trim_endpoint));
+        let endpoint = access.endpoint.as_deref().map(trim_endpoint);
+        // Each of these can select the host that gets the credentials.
+        let is_elsewhere = [
+            (&settings.endpoint, &endpoint),
+            (&settings.region, &access.region),
+            (&settings.account, &access.account),
+        ]
+        .into_iter()
+        .any(|(flag, own)| flag.is_some() && flag != own);
+        if is_elsewhere && settings.credentials == Credentials::None {
+            return Err(Error::Usage(format!(
+                "the credentials of KafkaCluster {name} are only sent to its own store: with \
+                 another --endpoint, --region or --account, add --credentials-dir"
+            )));
+        }
+        settings.endpoint = settings.endpoint.or(endpoint);
         settings.region = settings.region.or(access.region);
         settings.account = settings.account.or(access.account);
         if let Some(secret) = access.ca_secret_name.filter(|_| settings.ca_file.is_none()) {
@@ -121,7 +139,7 @@ async fn read_secret(namespace: &Namespace, name: &str) -> Result<SecretEntries>
             "{error}\nTo use files instead of Secrets, add --credentials-dir or --endpoint-ca."
         ))
     })?;
-    let keys = secret.data["data"].as_object().into_iter().flat_map(|entries| entries.keys());
+    let keys = secret.data["data"].as_object().into_iter().flat_map(Map::keys);
     let values = keys.filter_map(|key| Some((key.clone(), secret_text(&secret.data, key)?)));
     Ok(SecretEntries { name: name.to_owned(), values: values.collect() })
 }
@@ -182,6 +200,25 @@ mod tests {
         };
         let found = settings(&flags, &storage).await.unwrap();
         assert_eq!(found, flags.settings("s3://kafka/events").unwrap());
+    }
+
+    #[tokio::test]
+    async fn sends_secret_only_to_store_of_cluster() {
+        let storage = json!({
+            "url": "s3://b", "endpoint": "https://store.test", "credentialsSecretName": "store",
+        });
+        let text = |it: &str| Some(it.to_owned());
+        for flags in [
+            BucketArguments { endpoint: text("https://other.test"), ..BucketArguments::default() },
+            BucketArguments { region: text("other"), ..BucketArguments::default() },
+            BucketArguments { account: text("other"), ..BucketArguments::default() },
+        ] {
+            let error = settings(&flags, &storage).await.unwrap_err();
+            assert!(error.to_string().contains("only sent to its own store"), "{error}");
+        }
+        let same =
+            BucketArguments { endpoint: text("https://store.test/"), ..BucketArguments::default() };
+        assert!(settings(&same, &storage).await.is_ok());
     }
 
     #[tokio::test]
