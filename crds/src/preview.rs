@@ -141,7 +141,7 @@ fn listeners(spec: &KafkaClusterSpec, pool: &NodePool) -> Value {
     }
     let kinds: BTreeSet<bool> =
         spec.listeners.iter().map(|it| it.authentication.is_some()).collect();
-    json!(spec.authorization.is_none().then_some(kinds))
+    json!(spec.effective_authorization().is_none().then_some(kinds))
 }
 
 /// Routing, Service settings, network policies and the names of Secrets do not affect the pods.
