@@ -3,17 +3,20 @@
 use std::fs;
 use std::time::Duration;
 
+use barnabas_metadata::reserved::BLOCKS_RESOURCE;
 use barnabas_runtime::network::Dialer;
 use barnabas_tls::TlsDialer;
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
 use super::{start_secured, tls};
+use crate::support::eventually;
 use crate::support::ports::reserved_address;
-use crate::support::process::CLUSTER;
+use crate::support::process::{CLUSTER, Process};
 use crate::{expect_failure, output, properties};
 
 struct Browser {
@@ -78,6 +81,22 @@ impl Browser {
     }
 }
 
+/// Returns when the broker enforces the block, so that it closes no later connection.
+fn set_block(broker: &Process, user: &str, block: &str) {
+    let mut client = broker.client();
+    assert_eq!(client.set_config(BLOCKS_RESOURCE, "", user, block), ErrorCode::NONE);
+    let resource = DescribeConfigsResource {
+        resource_type: BLOCKS_RESOURCE,
+        resource_name: String::new(),
+        configuration_keys: None,
+    };
+    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+    eventually(Duration::from_secs(30), || {
+        let blocks = client.call(4, &request).results.remove(0).configs;
+        blocks.iter().any(|it| it.value.as_deref() == Some(block))
+    });
+}
+
 #[tokio::test]
 async fn acts_as_user_until_sign_out() {
     let (dir, address) = (TempDir::new().unwrap(), reserved_address());
@@ -119,6 +138,11 @@ async fn acts_as_user_until_sign_out() {
     assert_eq!(found["records"].as_array().map(Vec::len), Some(1), "{found}");
     assert_eq!(found["records"][0]["value"]["text"], "needle");
     assert_eq!(browser.send("POST /api/topics/payments/scan", search).await.status, 403);
+
+    set_block(&dev, "ann", "login");
+    assert!(browser.wait_for(401, "GET /api/cluster", "").await.contains("blocked"));
+    set_block(&dev, "ann", "producer_byte_rate=1000000");
+    browser.wait_for(200, "GET /api/cluster", "").await;
 
     assert_eq!(browser.send("POST /auth/logout", "{}").await.status, 204);
     browser.wait_for(401, "GET /api/cluster", "").await;

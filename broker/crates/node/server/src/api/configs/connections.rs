@@ -146,6 +146,7 @@ fn objection_to_revocation(ctx: &RequestContext, config: &AlterableConfig) -> Op
 }
 
 /// Super users are exempt, because that covers an operator or a node that is not connected now.
+/// Without an authorizer, nothing identifies those.
 fn objection_to_block(ctx: &RequestContext, config: &AlterableConfig) -> Option<String> {
     let user = config.name.as_str();
     let super_users = ctx.node().cluster.static_config.file().get("super.users");
@@ -154,6 +155,9 @@ fn objection_to_block(ctx: &RequestContext, config: &AlterableConfig) -> Option<
         "it is the user of this request: ask another administrator"
     } else if config.config_operation == DELETE {
         return None;
+    } else if !ctx.security().authorizer.has_acls() {
+        "without an authorizer any client can lift it: enable ACLs, or change the user's \
+         credential or quota"
     } else if user == Principal::anonymous().name() {
         "it stands for all unauthenticated clients: require authentication, or set a quota"
     } else if is_used_by_nodes(ctx, user) {

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use barnabas_metadata::block::Block;
+use barnabas_metadata::image::RevocationsImage;
 use barnabas_metadata::quota;
 use barnabas_records::BatchOptions;
 use barnabas_server::http::HttpServer;
@@ -52,6 +54,22 @@ async fn throttled_produce_responds_then_mutes_connection() {
     let next = client.call(12, &MetadataRequest::default()).await;
     assert!(started.elapsed() >= WAIT);
     assert_eq!(next.throttle_time_ms, 0, "Metadata does not use the produce quota");
+}
+
+#[tokio::test]
+async fn throttle_caps_all_connections_of_user_until_lifted() {
+    let server = server::start(1, &[]).await;
+    let request = produce(0, records(&server));
+    let size = encode_request(9, 1, Some("test"), &request).unwrap().bytes.len() - 4;
+    let throttle_ms = async || server.connect().await.call(9, &request).await.throttle_time_ms;
+    // At this rate, a request takes one second more than the ten that are measured.
+    let block = Block::Throttle([(quota::PRODUCER_BYTE_RATE, size as u64 / 11)].into());
+    server.commit(&[RevocationsImage::block_record("ANONYMOUS", Some(&block))]).await;
+    set(&server, quota::PRODUCER_BYTE_RATE, Some(1e9));
+    let (first, second) = (throttle_ms().await, throttle_ms().await);
+    assert!((999..1_100).contains(&first) && second > 10_000, "{first} {second}");
+    server.commit(&[RevocationsImage::block_record("ANONYMOUS", None)]).await;
+    assert_eq!(throttle_ms().await, 0);
 }
 
 #[tokio::test]

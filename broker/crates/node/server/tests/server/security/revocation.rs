@@ -210,7 +210,11 @@ async fn block_closes_and_rejects_logins_until_lifted() {
 
 #[tokio::test]
 async fn rejects_block_of_nodes_super_users_and_caller() {
-    let broker = broker::start(|node| {
+    let alter = records::grant(1, Operation::Alter, ResourceType::Cluster, "*");
+    let action = records::grant(2, Operation::ClusterAction, ResourceType::Cluster, "*");
+    let acls = [alter.into(), records::only_for("User:node", "*", action)];
+    let broker = broker::start_with(&acls, |node| {
+        node.security.authorizer = deny_by_default();
         let mut file = (**node.cluster.static_config.file()).clone();
         file.insert("super.users".to_owned(), "User:absent-operator".to_owned());
         node.cluster.static_config = LiveConfig::new(Arc::new(file));
@@ -223,6 +227,18 @@ async fn rejects_block_of_nodes_super_users_and_caller() {
         let message = admin.call(1, &request).await.responses.remove(0).error_message;
         let is_rejected = message.is_some_and(|it| it.starts_with("cannot change the block"));
         assert_eq!(is_rejected, user != "app", "{user}");
+    }
+}
+
+#[tokio::test]
+async fn without_authorizer_only_lifts_blocks() {
+    let broker = broker::start(|_| {}).await;
+    let admin = client(&broker, "admin");
+    let mut request = requests::set_config(BLOCKS_RESOURCE, "", "app", "login");
+    for (operation, is_rejected) in [(0, true), (1, false)] {
+        request.resources[0].configs[0].config_operation = operation;
+        let message = admin.call(1, &request).await.responses.remove(0).error_message;
+        assert_eq!(message.is_some_and(|it| it.contains("without an authorizer")), is_rejected);
     }
 }
 
