@@ -68,9 +68,9 @@ pub(crate) enum UserCommand {
     /// Lock a user out of a Barnabas cluster until you unblock it.
     ///
     /// Closes its connections, expires its delegation tokens, and rejects all its credentials. The
-    /// operator does not revert a block. Needs Alter on the cluster. Exits with 1 unless every
-    /// registered broker confirms. With --force, accepts a name that has no password, ACL or
-    /// connection.
+    /// operator does not revert a block. Needs an authorizer, and Alter on the cluster. Exits with
+    /// 1 unless every registered broker confirms. With --force, accepts a name that has no
+    /// password, ACL or connection.
     Block(block::Blocked),
     /// Slow a user of a Barnabas cluster down until you unblock it.
     ///

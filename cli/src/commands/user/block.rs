@@ -79,6 +79,9 @@ pub(super) async fn set(
         }
     }
     let mut changes = Changes::new(block.map_or("unblocked", state), dry_run);
+    if before == Some(Block::Login) && matches!(block, Some(Block::Throttle(_))) {
+        changes.note(format!("the throttle replaces the block of {user}, which can then log in"));
+    }
     let mut outcome = Ok(());
     if !dry_run {
         Box::pin(store(false)).await?;
