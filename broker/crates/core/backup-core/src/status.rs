@@ -29,7 +29,7 @@ pub struct BackupStatus {
     pub running: Option<Running>,
     /// Up to 10 partitions that the running generation waits for. Only the coordinator has them.
     pub waiting_for: Vec<String>,
-    /// Why this broker's last attempt to upload or to coordinate failed.
+    /// Why this broker's last attempt to upload or to coordinate failed, or a [stall](Self::stall).
     pub error: Option<String>,
     /// Why this broker's last scan for orphans failed, or which objects it missed.
     pub sweep_error: Option<String>,
@@ -38,6 +38,34 @@ pub struct BackupStatus {
     pub unknown_topics: Vec<String>,
     /// Names the topics whose logs went backwards, while their earlier backups are kept.
     pub rewind_warning: Option<String>,
+}
+
+/// The age at which a backup is overdue: three intervals and a minute.
+#[must_use]
+pub fn overdue_after_ms(interval_ms: i64) -> i64 {
+    interval_ms.saturating_mul(3).saturating_add(60_000)
+}
+
+impl BackupStatus {
+    /// Explains overdue backups that cause no error. Counts only the broker's `uptime_ms`.
+    #[must_use]
+    pub fn stall(
+        &self,
+        is_bucket_ready: bool,
+        interval_ms: i64,
+        uptime_ms: i64,
+        now_ms: i64,
+    ) -> Option<&'static str> {
+        let limit_ms = overdue_after_ms(interval_ms);
+        if !self.enabled || uptime_ms <= limit_ms {
+            return None;
+        }
+        if !is_bucket_ready {
+            return Some("the bucket is unavailable");
+        }
+        let age_ms = now_ms.saturating_sub(self.running?.started_ms);
+        (age_ms > limit_ms).then_some("the running backup is overdue")
+    }
 }
 
 /// A complete generation.
@@ -89,6 +117,29 @@ impl From<&GenerationSummary> for LastBackup {
             completed_ms: summary.completed_ms,
             log_bytes: summary.log_bytes,
             has_credentials: summary.secrets.is_some(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::part::Phase;
+
+    #[test]
+    fn stalls_after_three_intervals_and_a_minute() {
+        let idle = BackupStatus { enabled: true, ..BackupStatus::default() };
+        let running = Some(Running { generation: 1, started_ms: 0, phase: Phase::Data });
+        let busy = BackupStatus { running, ..idle.clone() };
+        for (status, is_bucket_ready, uptime_ms, now_ms, stalls) in [
+            (&busy, true, 63_001, 63_001, true),
+            (&busy, true, 63_001, 63_000, false),
+            (&busy, true, 63_000, 63_001, false),
+            (&idle, true, 63_001, 63_001, false),
+            (&idle, false, 63_001, 63_001, true),
+            (&BackupStatus::default(), false, 63_001, 63_001, false),
+        ] {
+            assert_eq!(status.stall(is_bucket_ready, 1_000, uptime_ms, now_ms).is_some(), stalls);
         }
     }
 }

@@ -125,8 +125,11 @@ impl Backups {
             Err(BucketError::Claim(error)) if self.settings.enabled => Some(error.to_string()),
             _ => None,
         };
-        let (error, sweep_error) = (claim.or(uploader).or(coordinator), sweeper.or(deletions));
-        BackupStatus { error, sweep_error, verify_error, ..self.status.lock().unpoisoned().clone() }
+        let (status, now_ms) = (self.status.lock().unpoisoned().clone(), self.clock().wall_ms());
+        let (is_ready, uptime_ms) = (self.bucket.store().is_ok(), now_ms - self.started_ms);
+        let stall = status.stall(is_ready, millis(self.settings.interval), uptime_ms, now_ms);
+        let error = claim.or(uploader).or(coordinator).or_else(|| stall.map(str::to_owned));
+        BackupStatus { error, sweep_error: sweeper.or(deletions), verify_error, ..status }
     }
 
     /// Allows the sweeper to delete a topic's objects. Call when the deletion is committed.

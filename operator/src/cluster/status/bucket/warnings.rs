@@ -3,6 +3,7 @@
 //! Messages contain no durations, which would rewrite the status at every reconciliation.
 
 use barnabas_backup_core::Omission;
+use barnabas_backup_core::status::overdue_after_ms;
 use barnabas_crds::KafkaClusterStatus;
 use barnabas_crds::cluster::RestorePhase;
 use barnabas_tiering::status::BucketState;
@@ -18,9 +19,6 @@ use crate::tenant::Warning;
 const PARTITIONS_MAX: usize = 5;
 /// The default of `backup.intervalSeconds`.
 const INTERVAL_SECONDS: i32 = 300;
-/// A backup is overdue after this many intervals and [`SLACK_SECONDS`].
-const INTERVALS_MAX: i64 = 3;
-const SLACK_SECONDS: i64 = 60;
 
 /// Returns the warnings, most urgent first.
 pub(super) fn all(
@@ -122,7 +120,7 @@ fn overdue_backup(
     now: Timestamp,
 ) -> Option<String> {
     let interval = i64::from(settings.backup()?.interval_seconds.unwrap_or(INTERVAL_SECONDS));
-    let due_since = now.as_second() - interval * INTERVALS_MAX - SLACK_SECONDS;
+    let due_since = now.as_second() - overdue_after_ms(interval * 1000) / 1000;
     let reports = || nodes.iter().filter_map(|node| node.backup.as_ref());
     let error = first(nodes, |node| node.backup.as_ref()?.error.clone());
     let mut running = reports().filter_map(|report| report.running.as_ref());
