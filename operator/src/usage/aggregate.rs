@@ -7,7 +7,7 @@ use barnabas_client::cluster::LeaderSizes;
 use barnabas_wire::api::describe_log_dirs::{DescribeLogDirsResult, DescribeLogDirsTopic};
 use jiff::Timestamp;
 
-use super::counters::Counters;
+use super::counters::{Counters, OTHER_TOPICS};
 use super::damage::Damage;
 use super::snapshot::{BrokerUsage, Rates, ReplicaSize, TopicUsage, Usage, Volume};
 
@@ -48,6 +48,10 @@ pub(super) struct Aggregate {
     damage_only: BTreeSet<i32>,
     /// Includes the brokers that were left out.
     responded: BTreeSet<i32>,
+    /// The topics that have traffic in series of their own.
+    counted: BTreeSet<String>,
+    /// Whether the other topics may have traffic too.
+    has_shared_traffic: bool,
     replicas: usize,
     is_truncated: bool,
 }
@@ -74,6 +78,7 @@ impl Aggregate {
         }
         self.replicas += replicas;
         let interval = interval.filter(|it| it.later.continues(it.earlier));
+        self.has_shared_traffic |= interval.is_some_and(|it| it.later.has_traffic(OTHER_TOPICS));
         let capacity = u64::try_from(dir.total_bytes).ok().zip(dir.usable_bytes.try_into().ok());
         let usage = BrokerUsage {
             volume: capacity.map(|(total, usable)| Volume { total, usable }),
@@ -124,6 +129,9 @@ impl Aggregate {
             self.damage.insert(&topic.name, replica.partition_index, broker, replica.into());
         }
         let rates = interval.and_then(|it| it.rates(&topic.name));
+        if interval.is_some_and(|it| it.later.has_traffic(&topic.name)) {
+            self.counted.insert(topic.name.clone());
+        }
         let empty = TopicUsage { rates: Some(Rates::default()), ..TopicUsage::default() };
         let usage = self.topics.entry(topic.name).or_insert(empty);
         usage.rates = usage.rates.zip(rates).map(|(sum, it)| sum.zip(it, u64::saturating_add));
@@ -152,7 +160,8 @@ impl Aggregate {
         for (name, topic) in &mut self.topics {
             topic.replicas.sort_unstable();
             let old = previous.topics.get(name).and_then(|it| it.rates).unwrap_or_default();
-            topic.rates = topic.rates.map(|new| old.zip(new, average));
+            let is_known = !self.has_shared_traffic || self.counted.contains(name);
+            topic.rates = topic.rates.filter(|_| is_known).map(|new| old.zip(new, average));
         }
         for (topic, partition, broker, it) in previous.damage.iter() {
             if !self.responded.contains(&broker) {

@@ -11,6 +11,8 @@ const LATENCY: &str = "kafka_network_requestmetrics_totaltimems_";
 /// Longer lines are skipped. A topic name has at most 249 characters.
 const LINE_BYTES_MAX: usize = 512;
 const BUCKETS_MAX: usize = 64;
+/// The label that a broker's topics share once 1,000 have their own series.
+pub(super) const OTHER_TOPICS: &str = "/other";
 
 /// Totals since a broker started.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +38,11 @@ impl Counters {
         // The counters of a recreated topic start at zero.
         let increase = |now: u64, before| now.checked_sub(before).unwrap_or(now);
         Some(self.traffic(topic)?.zip(earlier.traffic(topic)?, increase))
+    }
+
+    /// Whether the series with this label have counted anything.
+    pub(super) fn has_traffic(&self, topic: &str) -> bool {
+        self.traffic.contains_key(&fnv(topic))
     }
 
     fn traffic(&self, topic: &str) -> Option<Rates> {

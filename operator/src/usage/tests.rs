@@ -129,6 +129,20 @@ fn broker_restart_makes_rates_unknown() {
 }
 
 #[test]
+fn rates_of_topics_in_shared_series_are_unknown() {
+    for (shared, expected) in [("orders", None), ("other", Some(100))] {
+        let read =
+            |periods| parse(&metrics(periods).replace(&format!("\"{shared}\""), "\"/other\""), 9);
+        let (earlier, later) = (&read(1), &read(2));
+        let interval = Some(Interval { earlier, later, elapsed: Duration::from_secs(10) });
+        let mut aggregate = Aggregate::default();
+        assert!(aggregate.add(0, dir(&[1]), interval));
+        let usage = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH);
+        assert_eq!(usage.topics["orders"].rates.map(|it| it.bytes_in), expected);
+    }
+}
+
+#[test]
 fn smooths_topic_rates() {
     let paused = sample(&sample(&Usage::default(), 4, 5), 5, 5);
     assert_eq!(paused.topics["orders"].rates.unwrap().bytes_in, 150);
