@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 use std::iter::repeat;
 use std::time::Duration;
 
+use barnabas_client::PeerAddress;
 use barnabas_client::cluster::Moves;
 use barnabas_client::cluster::problems::{Diagnosis, Kind, Severity};
-use barnabas_wire::api::DescribeLogDirsRequest;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -62,12 +64,42 @@ async fn check(cluster: &Cluster, metadata: &Metadata) -> Report {
     let mut health = cluster.health(metadata, None, cause).await;
     let note = Box::pin(cluster.recheck_sole_broker(metadata, &mut health, cause)).await;
     let request = DescribeLogDirsRequest { topics: None };
-    let log_dirs = cluster.describe_log_dirs(metadata, &request).await;
-    let diagnosis = Box::pin(cluster.diagnose(metadata, &moves, &log_dirs)).await;
+    let rerouted = note.as_ref().and(cluster.bootstrap().first()).map(|to| reroute(metadata, to));
+    let reachable = rerouted.as_ref().unwrap_or(metadata);
+    let log_dirs = cluster.describe_log_dirs(reachable, &request).await;
+    let diagnosis = Box::pin(cluster.diagnose(reachable, &moves, &log_dirs)).await;
     let mut report = report(metadata, &moves, &disks(&log_dirs), &diagnosis);
     report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
+    let responding = metadata.brokers.keys().filter(|id| !health.unreachable.contains_key(*id));
+    let silent: Vec<i32> = responding.copied().filter(|id| is_silent(*id, &log_dirs)).collect();
+    if !silent.is_empty() && may_be_barnabas(cluster).await {
+        report.failures.extend(silent.iter().map(|id| {
+            Error::Unhealthy(format!(
+                "broker {id} did not describe its volume, which may be full or hung: see its log"
+            ))
+        }));
+    }
     report.warnings.extend(note);
     quorum::add_to(report, health.quorum)
+}
+
+/// Gives the only broker of `metadata` the address at which it responds.
+fn reroute(metadata: &Metadata, to: &PeerAddress) -> Metadata {
+    let brokers = metadata.brokers.keys().map(|&id| (id, PeerAddress { id, ..to.clone() }));
+    Metadata { brokers: brokers.collect(), ..metadata.clone() }
+}
+
+/// Whether a broker has described no usable log directory, for a reason other than ACLs.
+fn is_silent(broker: i32, log_dirs: &[(i32, DescribeLogDirsResponse)]) -> bool {
+    log_dirs.iter().find(|(id, _)| *id == broker).is_none_or(|(_, response)| {
+        response.error_code != ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+            && response.results.iter().all(|dir| dir.error_code != ErrorCode::NONE)
+    })
+}
+
+/// Other Kafka services may not support DescribeLogDirs.
+async fn may_be_barnabas(cluster: &Cluster) -> bool {
+    !matches!(timeout(DETAILS_TIMEOUT, Box::pin(cluster.extensions_level())).await, Ok(Ok(None)))
 }
 
 /// Runs an optional query with a timeout, and converts a failure to a warning.
@@ -163,10 +195,10 @@ fn add_problems(mut report: Report, diagnosis: &Diagnosis) -> Report {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_client::PeerAddress;
     use barnabas_client::cluster::problems::{
         Facts, PartitionFacts, Subject, Unchecked, Volume, find,
     };
+    use barnabas_wire::api::describe_log_dirs::DescribeLogDirsResult;
     use barnabas_wire::api::list_partition_reassignments::{
         OngoingPartitionReassignment, OngoingTopicReassignment,
     };
@@ -249,6 +281,21 @@ mod tests {
         let low = reported(100 << 20);
         assert!(low.failures.is_empty() && low.warnings[0].contains("nearly full on broker 1"));
         assert_eq!(low.warnings[1], "backups were not checked: no");
+    }
+
+    #[test]
+    fn only_acls_excuse_a_broker_without_volumes() {
+        let response = |error_code: ErrorCode, dirs: &[ErrorCode]| {
+            let dir = |error_code| DescribeLogDirsResult { error_code, ..Default::default() };
+            let results = dirs.iter().copied().map(dir).collect();
+            DescribeLogDirsResponse { error_code, results, ..Default::default() }
+        };
+        let log_dirs = [
+            (0, response(ErrorCode::NONE, &[ErrorCode::KAFKA_STORAGE_ERROR, ErrorCode::NONE])),
+            (1, response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, &[])),
+            (2, response(ErrorCode::NONE, &[ErrorCode::KAFKA_STORAGE_ERROR])),
+        ];
+        assert_eq!([0, 1, 2, 3].map(|id| is_silent(id, &log_dirs)), [false, false, true, true]);
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(super) async fn add_to(mut report: Report, kubernetes: &KubernetesArguments)
     let found = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes))).await;
     let tables = found.map(|(cluster, events)| {
         report.failures.extend(failure(&cluster));
-        report.warnings.extend(warning(&cluster));
+        add_warning(&mut report, &cluster);
         let status = &cluster.data["status"];
         let certificates = certificates(status, Timestamp::now());
         [readiness(&cluster), backups(status), certificates, warnings(events)]
@@ -39,10 +39,19 @@ fn failure(cluster: &DynamicObject) -> Option<Error> {
     (connectors::readiness(cluster)[0] != "True").then_some(Error::Unhealthy(text))
 }
 
-/// The operator also sees what the user may not, and checks the bucket and the layout.
-fn warning(cluster: &DynamicObject) -> Option<String> {
-    let reason = condition(&cluster.data, "Warning")?["reason"].as_str()?;
-    Some(format!("KafkaCluster {} warns of {reason}: see `barnabas why`", cluster.name_any()))
+/// The operator also sees what the user may not, and checks the bucket and the layout. Its report
+/// of a full volume may be outdated, so it counts only if the volumes could not be checked.
+fn add_warning(report: &mut Report, cluster: &DynamicObject) {
+    let warning = condition(&cluster.data, "Warning");
+    let Some(reason) = warning.and_then(|it| it["reason"].as_str()) else { return };
+    let text = format!("KafkaCluster {} warns of {reason}: see `barnabas why`", cluster.name_any());
+    let tables = report.value();
+    let is_unchecked = items(&tables["unchecked"]).any(|it| it["unchecked"] == "volumes");
+    if reason == "VolumeFull" && is_unchecked {
+        report.failures.push(Error::Unhealthy(text));
+    } else {
+        report.warnings.push(text);
+    }
 }
 
 /// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
@@ -165,14 +174,22 @@ mod tests {
     }
 
     #[test]
-    fn points_to_warning_condition() {
-        let noted = |kind: &str| {
-            let conditions = json!([{"type": kind, "status": "True", "reason": "VolumeFull"}]);
+    fn warning_fails_only_for_full_volume_that_was_not_checked() {
+        let reported = |kind: &str, reason: &str, subject: &str| {
+            let conditions = json!([{"type": kind, "status": "True", "reason": reason}]);
             let cluster = json!({"metadata": {"name": "a"}, "status": {"conditions": conditions}});
-            warning(&serde_json::from_value(cluster).unwrap())
+            let mut unchecked = Table::new(&["unchecked"]);
+            unchecked.push([json!(subject)]);
+            let report = Report::from_table("brokers", Table::default());
+            let mut report = report.with_table("unchecked", unchecked);
+            add_warning(&mut report, &serde_json::from_value(cluster).unwrap());
+            (report.failures.len(), report.warnings.concat())
         };
-        let expected = "KafkaCluster a warns of VolumeFull: see `barnabas why`";
-        assert_eq!((noted("Warning").as_deref(), noted("Ready")), (Some(expected), None));
+        let note = |reason| (0, format!("KafkaCluster a warns of {reason}: see `barnabas why`"));
+        assert_eq!(reported("Warning", "VolumeFull", "volumes"), (1, String::new()));
+        assert_eq!(reported("Warning", "VolumeFull", "backups"), note("VolumeFull"));
+        assert_eq!(reported("Warning", "TenantAtLimit", "volumes"), note("TenantAtLimit"));
+        assert_eq!(reported("Ready", "VolumeFull", "volumes"), (0, String::new()));
     }
 
     #[test]
