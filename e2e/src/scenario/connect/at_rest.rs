@@ -87,8 +87,7 @@ fn await_usage_reports(workers: &Workers<'_>, topic_age: Duration) -> Result<()>
         }
         Ok(true)
     })?;
-    // An idle cluster of one node is otherwise reconciled only every five minutes.
-    fixture.kubectl(&["annotate", "kafkaclusters", "--all", "touched=true"]).map(drop)
+    Ok(())
 }
 
 fn create(workers: &Workers<'_>) -> Result<()> {
