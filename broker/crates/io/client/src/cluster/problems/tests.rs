@@ -8,8 +8,8 @@ use barnabas_wire::api::describe_log_dirs::{
 
 use super::gather::add_log_dirs;
 use super::*;
-use crate::cluster::PROBE_TOPIC;
 use crate::cluster::metadata::tests::led_by;
+use crate::cluster::{Client, Metadata, Moves, PROBE_TOPIC};
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
@@ -35,6 +35,13 @@ fn tenant(limit: Limit, used: u64, max: u64) -> TenantUsage {
     let (limits, used) = ([(limit, max)].into(), [(limit, used)].into());
     TenantUsage { name: "shop".into(), limits, used, ..TenantUsage::default() }
 }
+
+/// The web UI runs these queries in spawned tasks.
+const _: fn(&Client, &Metadata, &Moves) = |client, metadata, moves| {
+    fn require_send(_: impl Send) {}
+    require_send(client.diagnose(metadata, moves, &[]));
+    require_send(client.topic_sizes(metadata));
+};
 
 #[test]
 fn judges_partitions_by_effective_min_isr() {
