@@ -8,12 +8,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 let log = [];
 /** Fields that every slice has in addition. */
 let extras = {};
+/** How many of the next slices find the partition offline. */
+let outages = 0;
 
 /** Like a lookup that lands on a transaction marker, a start time starts at offset 0. */
 function scanSlice({ start, stop, backward, follow, cursor = [], count = 100 }) {
   const origin = start === "latest" ? log.length : 0;
   let [, low, high] = cursor[0] ?? (backward ? [0, 0, origin] : [0, origin, log.length]);
-  if (follow && !backward) high = log.length;
+  const unavailable = outages > 0 ? [[0, "offline"]] : [];
+  outages -= unavailable.length;
+  if (follow && !backward && !unavailable.length) high = log.length;
   const [from, to] = backward ? [stop, start.time] : [start.time, stop];
   const [records, before] = [[], high - low];
   while (low < high && records.length < count) {
@@ -24,8 +28,9 @@ function scanSlice({ start, stop, backward, follow, cursor = [], count = 100 }) 
   }
   return {
     records, started: cursor.length ? [] : [[0, origin]], cursor: [[0, low, high]],
-    is_done: low === high, is_settled: true, advanced: before - (high - low), remaining: high - low,
-    scanned: 0, bytes: 0, undecoded: 0, throttle_ms: 0, skipped: [], unavailable: [], held: [],
+    is_done: low === high && !unavailable.length, is_settled: true,
+    advanced: before - (high - low), remaining: high - low,
+    scanned: 0, bytes: 0, undecoded: 0, throttle_ms: 0, skipped: [], unavailable, held: [],
     ...extras,
   };
 }
@@ -109,6 +114,15 @@ test("a paused live list catches up", async () => {
   await until(() => scan.pages.total === 1600);
   scan.cancel();
   assert.deepEqual((await download(scan)).offsets, range(5, 1605));
+});
+
+test("a live download waits for an offline partition", async () => {
+  const scan = open(5, { start: "latest", isLive: true });
+  scan.run();
+  await until(() => scan.last);
+  scan.cancel();
+  [log, outages] = [range(0, 8), 1];
+  assert.deepEqual(await download(scan), { offsets: [5, 6, 7], omissions: [] });
 });
 
 test("only Back restores a view, and not after a sign-out", () => {

@@ -65,7 +65,9 @@ export class Export {
       idle = data.advanced || data.throttle_ms ? 0 : idle + 1;
       if (idle >= ATTEMPTS_MAX) return this.#stop(data.unavailable[0]?.[1]);
       const { cursor, window } = data;
-      body = { ...body, follow: false, cursor, window, topic: data.topic };
+      // The end of an unavailable partition has yet to be looked up.
+      const follow = Boolean(body.follow) && data.unavailable.length > 0;
+      body = { ...body, follow, cursor, window, topic: data.topic };
       const pause = Math.max(data.throttle_ms, idle && PAUSE_MS);
       // Browsers delay the timers of a hidden tab, even those of 0 ms.
       if (pause) await sleep(pause);
