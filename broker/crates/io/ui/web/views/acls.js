@@ -6,8 +6,8 @@ import { table } from "../table.js";
 import { badge, heading, text } from "../widgets.js";
 import { slowDetail, whenListed } from "./listing.js";
 
-const LIMITS = "A row for a narrower host takes precedence, also one for User:*. Super users " +
-  "need no ACL. A user also has the ACLs of its groups, and a denial wins.";
+const LIMITS = "A row for a narrower host takes precedence, also one for User:*. A user also has " +
+  "the ACLs of its groups, and a denial wins. Super users bypass ACLs. Blocks are not shown.";
 
 /** @param {Cluster} cluster */
 export function aclsView({ topics, groups }) {
