@@ -124,4 +124,8 @@ fn resets_only_idle_group_with_current_preview() {
     assert_eq!(client.committed(GROUP, TOPIC), [1]);
     page.act("reset-offsets", &back["plan"]);
     assert_eq!(client.committed(GROUP, TOPIC), [0]);
+
+    assert_eq!(back["warnings"], json!([]), "a reset is not a consumer's commit");
+    assert_eq!(client.commit(GROUP, TOPIC, 0).unwrap(), ErrorCode::NONE);
+    assert!(page.post("reset-offsets/preview", &to_end, 200).contains("is not a member"));
 }

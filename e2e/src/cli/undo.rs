@@ -22,10 +22,10 @@ pub(super) fn offsets(cli: &Cli<'_>) -> Result<()> {
     cli.run("group reset seeker --topic seek:1 --to 7")?;
     let state = |group: &str| cli.run(&format!("group reset {group} --shift 0 --dry-run --csv"));
     for (line, expected) in [
-        ("group reset it's -p 0 --shift 1 --verify-wait 0", "seek,0,3\nseek,1,5\n"),
-        ("group reset it's --shift -3 --verify-wait 0", "seek,0,0\nseek,1,2\n"),
-        ("group reset it's --topic seek:1 --to end --verify-wait 0", "seek,0,2\nseek,1,9\n"),
-        ("group reset it's --to-group seeker --verify-wait 0", "seek,0,2\nseek,1,7\n"),
+        ("group reset it's -p 0 --shift 1", "seek,0,3\nseek,1,5\n"),
+        ("group reset it's --shift -3", "seek,0,0\nseek,1,2\n"),
+        ("group reset it's --topic seek:1 --to end", "seek,0,2\nseek,1,9\n"),
+        ("group reset it's --to-group seeker", "seek,0,2\nseek,1,7\n"),
         ("group delete-offsets it's --topic seek:0", "seek,1,5\n"),
         ("group delete it's", ""),
     ] {

@@ -1,17 +1,12 @@
 //! `barnabas group reset` and `barnabas group delete-offsets`.
 
-use std::io::{self, IsTerminal};
 use std::path::PathBuf;
-use std::time::Duration;
 
-use barnabas_client::PeerAddress;
-use barnabas_ui::position::{ensure_resettable, skip_warning};
+use barnabas_ui::position::{ensure_resettable, overwrite_warning, skip_warning};
 use barnabas_wire::api::OffsetDeleteRequest;
 use barnabas_wire::api::offset_delete::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use clap::{ArgGroup, Args};
 use serde_json::json;
-use tokio::signal;
-use tokio::time::{sleep, timeout};
 
 use super::selection::{Offsets, TopicPartitions, from_csv, select, to_csv};
 use super::topics;
@@ -22,8 +17,6 @@ use crate::input;
 use crate::output::undo::Undo;
 use crate::output::{Report, Table};
 use crate::text::print_note;
-
-const VERIFY_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("target").required(true)))]
@@ -54,10 +47,6 @@ pub(crate) struct Reset {
     /// Print the new offsets in the format of --file.
     #[arg(long)]
     csv: bool,
-    /// After changing offsets, wait this long and warn if a consumer overwrites them. A consumer
-    /// that uses assign() is not a member, and commits every 5 seconds by default.
-    #[arg(long, value_name = "SECONDS", default_value_t = 6)]
-    verify_wait: u64,
     /// Print the current and new offsets without committing.
     #[arg(long)]
     dry_run: bool,
@@ -92,6 +81,9 @@ impl Reset {
             Some(position) => self.at_position(cluster, position, &before).await?,
             None => clamp(cluster, self.requested(cluster, &before).await?).await?,
         };
+        if let Some(warning) = overwrite_warning(cluster, &coordinator, name).await {
+            print_note(&warning);
+        }
         let mut report = if self.csv {
             Report::default().with_text(to_csv(&after))
         } else {
@@ -107,43 +99,9 @@ impl Reset {
                 after.retain(|partition, offset| now.get(partition) == Some(&*offset));
                 report = report.with_table("offsets", table(&after, &before, &after));
             }
-        } else if self.verify_wait > 0 && first_moved(&before, &after).is_some() {
-            Box::pin(self.verify(cluster, &coordinator, &after)).await;
         }
         report.undo = undo(name, before, &after);
         Ok(report)
-    }
-
-    /// Brokers do not report when a group last committed, so only an overwritten offset reveals a
-    /// consumer outside it. Ctrl-C ends only the wait, so that the undo command is still printed.
-    async fn verify(&self, cluster: &Cluster, coordinator: &PeerAddress, after: &Offsets) {
-        let (name, seconds) = (&self.group, self.verify_wait);
-        if io::stderr().is_terminal() {
-            print_note(&format!("checking for {seconds} s that no consumer overwrites the reset"));
-        }
-        let overwritten = async {
-            loop {
-                sleep(VERIFY_INTERVAL).await;
-                if let Ok(now) = cluster.committed(coordinator, name).await
-                    && let Some(change) = first_moved(after, &now)
-                {
-                    break change;
-                }
-            }
-        };
-        let found = tokio::select! {
-            found = timeout(Duration::from_secs(seconds), overwritten) => found.ok(),
-            _ = signal::ctrl_c() => None,
-        };
-        // Members that have joined since started from the new offsets.
-        if let Some(change) = found
-            && !cluster.group(coordinator, name).await.is_ok_and(|it| it.members > 0)
-        {
-            print_note(&format!(
-                "the reset may be lost: a consumer that is not a member of {name} has moved \
-                 {change}. Stop the consumers that use assign(), and reset again"
-            ));
-        }
     }
 
     /// Combines `--topic` and `--partition`. The default topics are those of `known`.
@@ -248,14 +206,6 @@ pub(super) fn restore(group: &str, offsets: &Offsets) -> Option<Undo> {
     (!offsets.is_empty()).then(|| undo.input(&to_csv(offsets)))
 }
 
-/// Describes the first partition that has an offset in both, but not the same.
-fn first_moved(old: &Offsets, new: &Offsets) -> Option<String> {
-    old.iter().find_map(|(partition, from)| {
-        let to = new.get(partition).filter(|to| *to != from)?;
-        Some(format!("{}-{} from {from} to {to}", partition.0, partition.1))
-    })
-}
-
 /// Restores the changed offsets, and deletes those of partitions that had none.
 fn undo(group: &str, mut before: Offsets, after: &Offsets) -> Vec<Undo> {
     let mut deletion: Option<Undo> = None;
@@ -323,14 +273,6 @@ mod tests {
         let selection = |known: &str| reset.selection(&from_csv(known, "g").unwrap());
         assert_eq!(selection("t,0,5\nt,1,5").unwrap()[0].partitions, [1]);
         assert_eq!(selection("t,1,5\nu,1,5").unwrap_err().exit_code(), 2);
-    }
-
-    #[test]
-    fn first_commit_is_no_move() {
-        let old = from_csv("t,0,5\nt,1,5", "g").unwrap();
-        let moved = |new: &str| first_moved(&old, &from_csv(new, "g").unwrap());
-        assert_eq!(moved("t,0,5\nu,0,1"), None);
-        assert_eq!(moved("t,0,5\nt,1,9").unwrap(), "t-1 from 5 to 9");
     }
 
     #[test]

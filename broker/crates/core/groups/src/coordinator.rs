@@ -50,6 +50,8 @@ pub struct Coordinator {
     /// The names of the share groups, so that a topic deletion visits no other group.
     share_names: BTreeSet<String>,
     offsets: Offsets,
+    /// See [`Self::standalone_commit_ms`]. Has only names of `groups`.
+    standalone_commits: BTreeMap<String, i64>,
     retained: RetainedOffsets,
     timers: Timers,
     events: Events,
@@ -65,6 +67,7 @@ impl Coordinator {
             groups: BTreeMap::new(),
             share_names: BTreeSet::new(),
             offsets: Offsets::default(),
+            standalone_commits: BTreeMap::new(),
             retained: RetainedOffsets::default(),
             timers: Timers::default(),
             events: Events::default(),
@@ -205,6 +208,7 @@ impl Coordinator {
     pub(crate) fn remove_group(&mut self, name: &str) {
         self.groups.remove(name);
         self.share_names.remove(name);
+        self.standalone_commits.remove(name);
     }
 
     pub(crate) fn group(&self, name: &str) -> Option<&Group> {

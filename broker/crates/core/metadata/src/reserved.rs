@@ -51,6 +51,9 @@ pub const BLOCKS_RESOURCE: i8 = 73;
 /// The type of the unnamed, read-only config resource with the sizes of the partitions that a
 /// broker leads. Must be the only resource of its request.
 pub const SIZES_RESOURCE: i8 = 74;
+/// The read-only config resource type with the age of a group's last commit by a consumer that is
+/// not a member. Named by the group. Must be the only resource of its request.
+pub const STANDALONE_COMMIT_RESOURCE: i8 = 75;
 
 /// Precedes a tenant's option in its definition, because release 0.5.0 cannot replay an unknown
 /// key. It has the form of a group of an OAuth provider that does not exist.

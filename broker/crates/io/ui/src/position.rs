@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{
     Client, ClientError, EARLIEST, GroupDescription, Isolation, LATEST, Metadata, Partition,
     SHARE_GROUP,
@@ -10,11 +11,14 @@ use barnabas_client::cluster::{
 use jiff::Timestamp;
 
 use crate::moment::PLAUSIBLE_MS;
+use crate::query::timed;
 
 const FORMS: &str = "expected start, end, an offset, -10 (last 10 records), @-5m (last 5 \
      minutes), or a timestamp with a time zone such as @2026-12-31T23:59:59Z";
 /// Timestamps that are probably in seconds (years 2001 to 2286) rather than ms (early 1970).
 const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
+/// A consumer that has committed within this time may still be running.
+const RECENT_COMMIT_SECONDS: u64 = 60;
 
 /// A position to consume from, reset to or trim to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -196,6 +200,22 @@ pub fn skip_warning(
         format!(
             "the time is after the last record in {count} of {all} partitions: the group skips all \
              their unread records"
+        )
+    })
+}
+
+/// Warns if a consumer that uses `assign()` has just committed, although the group has no members.
+/// `None` also if the coordinator cannot tell.
+pub async fn overwrite_warning(
+    client: &Client,
+    coordinator: &PeerAddress,
+    group: &str,
+) -> Option<String> {
+    let seconds = timed(client.standalone_commit_age(coordinator, group)).await.ok()??.as_secs();
+    (seconds < RECENT_COMMIT_SECONDS).then(|| {
+        format!(
+            "a consumer that is not a member of {group} committed {seconds} s ago, and its next \
+             commit overwrites a reset: stop the consumers that use assign() first"
         )
     })
 }

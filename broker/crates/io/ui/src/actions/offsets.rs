@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::attempt::{Attempt, may_be_applied, rejection, unknown_outcome};
 use crate::backend::{Action, Backend};
-use crate::position::{Position, clamp, ensure_resettable, locate, skip_warning};
+use crate::position::{
+    Position, clamp, ensure_resettable, locate, overwrite_warning, skip_warning,
+};
 use crate::query::{denial, error_text, timed};
 use crate::source::SourceError;
 
@@ -59,8 +61,8 @@ pub(crate) struct ResetPreview {
     plan: Plan,
     /// The offsets that were moved into their logs.
     notes: Vec<String>,
-    /// Why the reset may skip more than its author intends.
-    warning: Option<String>,
+    /// Why the reset may be lost, or skip more than its author intends.
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -82,7 +84,7 @@ pub(crate) async fn preview_reset(
     let to = request.to.as_deref().map(Position::parse_strict).transpose();
     let to = to.map_err(SourceError::Invalid)?;
     let (coordinator, before) = idle_offsets(&backend.client, &request.group).await?;
-    let (mut after, warning) = match to {
+    let (mut after, skip) = match to {
         Some(to) => Box::pin(request.at_position(backend, to, &before)).await?,
         None => (request.shifted(&before), None),
     };
@@ -91,7 +93,9 @@ pub(crate) async fn preview_reset(
         return Err(SourceError::Denied(denial(PERMISSION)));
     }
     let notes = checked(timed(clamp(&backend.client, &mut after)).await)?;
-    Ok(ResetPreview { plan: Plan::new(request.group, &before, after), notes, warning })
+    let overwrite = overwrite_warning(&backend.client, &coordinator, &request.group).await;
+    let warnings = overwrite.into_iter().chain(skip).collect();
+    Ok(ResetPreview { plan: Plan::new(request.group, &before, after), notes, warnings })
 }
 
 /// Kafka has no conditional commit, so a concurrent reset can still follow the checks. The
@@ -146,7 +150,7 @@ impl Preview {
         selected.map(|(it, at)| (it.clone(), at.saturating_add(shift))).collect()
     }
 
-    /// Also returns [`ResetPreview::warning`].
+    /// Also returns the [`skip_warning`].
     async fn at_position(
         &self,
         backend: &Backend,

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { after, test } from "node:test";
 
 import { audit, closeBrowser, follow, see, visit, withPage } from "./page.js";
-import { CLI, freePorts, start, startUi, startWithRegistry, stopAll } from "./processes.js";
+import { freePorts, start, startUi, startWithRegistry, stopAll } from "./processes.js";
 
 const STATUS = "[role=status]";
 const ROW = "tr.line-row";
@@ -224,28 +224,20 @@ test("resets to a local time", () => open("groups/audit/reset?topic=orders", asy
   await see(page, "p", "The first records from");
   assert.equal(await page.getByText("Repeats 2 offsets").count(), 3);
   await field(page, "Local time").fill(`${new Date().getFullYear() + 2}-01-01T00:00`);
-  cli("group reset audit --to start --verify-wait 0");
+  cli("group reset audit --to start");
   await button(page, "Preview").click();
-  await see(page, ".notice", "The time is after the last record in 3 of 3 partitions");
+  await see(page, ".notice", "the time is after the last record in 3 of 3 partitions");
 }));
 
-test("warns if a consumer outside the group overwrites a reset", async () => {
-  const commit = (to) => cli(`group reset copier --topic orders:0 --to ${to} --verify-wait 0`);
-  commit(50);
-  await open("groups/copier/reset", async (page) => {
+test("reports a reset until the form is edited", () => {
+  cli("group reset copier --topic orders:0 --to 50");
+  return open("groups/copier/reset", async (page) => {
     await field(page, "Reset to").selectOption("shift");
     await button(page, "Preview").click();
     await button(page, "Reset 1 partition").click();
     await see(page, STATUS, "Offsets reset.");
-    commit(50);
-    await see(page, STATUS, "A consumer has overwritten the reset in 1 partition.");
+    assert.doesNotMatch(await page.innerText("main"), /not a member/);
     await field(page, "Records").fill("2");
-    assert.doesNotMatch(await page.innerText("main"), /Offsets reset|overwritten/);
+    assert.doesNotMatch(await page.innerText("main"), /Offsets reset/);
   });
-  const reset = `-b ${bootstrap} group reset copier --to 7 --verify-wait 60`.split(" ");
-  const warned = start(CLI, reset, /the reset may be lost.*orders-0 from 7 to 50/);
-  const offsets = () => String(cli("group reset copier --shift 0 --dry-run --csv"));
-  for (let tries = 0; !offsets().includes("orders,0,7"); tries++) assert.ok(tries < 500);
-  commit(50);
-  await warned;
 });

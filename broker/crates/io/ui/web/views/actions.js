@@ -1,6 +1,6 @@
 // The forms that resend a record, reset offsets and create a topic.
 
-import { can, detail, features } from "../api.js";
+import { can, features } from "../api.js";
 import { el } from "../dom.js";
 import { clock, count, dateTime } from "../format.js";
 import {
@@ -17,10 +17,6 @@ import { headersCard } from "./headers.js";
 
 /** How long a new topic may be missing from the brokers' snapshots. */
 const APPEARS_MS = 15_000;
-const STOP_ASSIGNED = "Consumers that use assign() are not members: stop them, and then reset.";
-
-/** @type {WeakMap<Change[], number>} When each plan was applied. */
-const resets = new WeakMap();
 
 /** @param {string} topic @param {{ partition: number, offset: number }} record */
 export function resendCard(topic, record) {
@@ -52,8 +48,8 @@ export function resendCard(topic, record) {
   }));
 }
 
-/** @param {Cluster} cluster @param {string} group @returns {Content} */
-export function resetView(cluster, group) {
+/** @param {string} group @returns {Content} */
+export function resetView(group) {
   const title = heading(`Reset offsets of ${group}`);
   if (!can("reset-offsets")) return [title, disabled("reset-offsets")];
   const state = formState("reset", {
@@ -65,8 +61,6 @@ export function resetView(cluster, group) {
   const { to } = fields;
   const time = new Date(fields.time);
   const position = to === "offset" ? fields.offset : to === "time" ? `@${time.toJSON()}` : to;
-  const summary = cluster.groups.find((it) => it.name === group);
-  const isCommitting = Boolean(summary?.commit_rate) && !summary?.members && !state.write.data;
   return [title, card("New position", withPreview("actions/reset-offsets", state, {
     label: "Reset offsets",
     controls: [
@@ -90,33 +84,15 @@ export function resetView(cluster, group) {
       partition: number(fields.partition),
       ...to === "shift" ? { shift: number(fields.shift) } : { to: position },
     },
-    details: ({ plan, notes, warning }) => [
-      isCommitting && notice("warning", "The group has just committed offsets.", STOP_ASSIGNED),
-      warning && notice("warning", `${warning[0].toUpperCase()}${warning.slice(1)}.`, null),
+    details: ({ plan, notes, warnings }) => [
+      warnings.map((it) => notice("warning", "Check before you reset:", text(`${it}.`))),
       notes.length > 0 && notice("warning", `${count(notes.length, "offset")} adjusted.`, notes[0]),
       to === "time" && el("p", `The first records from ${dateTime(time.getTime())} on:`),
       changeTable(plan.changes),
     ],
     plan: ({ plan }) => [`Reset ${count(plan.changes.length, "partition")}`, plan],
-    done: () => resetOutcome(state.preview.data.plan, Boolean(summary?.members)),
+    done: () => notice("good", "Offsets reset.", link("groups", group)),
   }))];
-}
-
-/**
- * Keeps checking, because a consumer that repeats its last commit shows only by undoing the reset.
- * @param {ResetPlan} plan
- * @param {boolean} hasMembers They have joined since, and started from the new offsets.
- */
-function resetOutcome({ group, changes }, hasMembers) {
-  // Each plan has its own cache entry, because an earlier response has the earlier offsets.
-  if (!resets.has(changes)) resets.set(changes, Date.now());
-  const rows = detail("offsets", { group, after: resets.get(changes) }).data ?? [];
-  const now = new Map(rows.map((it) => [`${it.topic}-${it.index}`, it.committed]));
-  const moved = changes.filter(({ topic, partition, after }) =>
-    (now.get(`${topic}-${partition}`) ?? after) !== after);
-  if (hasMembers || !moved.length) return notice("good", "Offsets reset.", link("groups", group));
-  const title = `A consumer has overwritten the reset in ${count(moved.length, "partition")}.`;
-  return notice("warning", title, STOP_ASSIGNED);
 }
 
 /** Whether this tab has only just created the topic. @param {string} name */

@@ -18,6 +18,7 @@ pub(super) mod offset_delete;
 pub(super) mod offset_fetch;
 pub(super) mod share_group_describe;
 pub(super) mod share_group_heartbeat;
+pub(super) mod standalone_commit;
 pub(super) mod streams_group_describe;
 pub(super) mod streams_group_heartbeat;
 pub(super) mod streams_group_topology_description_update;

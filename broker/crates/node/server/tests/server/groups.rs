@@ -14,6 +14,7 @@ mod producers;
 mod share;
 mod share_coordinator;
 mod shares;
+mod standalone_commit;
 mod streams;
 mod tenants;
 mod transactions;

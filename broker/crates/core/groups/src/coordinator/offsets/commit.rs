@@ -27,6 +27,9 @@ impl Coordinator {
         let checked = self.check_commit(request, client, now_ms);
         let retention_ms = request.retention_time_ms;
         let committed_ms = now_ms + self.config().wall_ahead_ms;
+        if checked.is_ok() && request.generation_id_or_member_epoch < 0 && !is_admin_tool(client) {
+            self.standalone_commits.insert(request.group_id.clone(), committed_ms);
+        }
         let expires_ms = (retention_ms != -1).then(|| committed_ms.saturating_add(retention_ms));
         let topics = request.topics.iter().map(|topic| OffsetCommitResponseTopic {
             name: topic.name.clone(),
@@ -55,6 +58,13 @@ impl Coordinator {
                 .collect(),
         });
         OffsetCommitResponse { topics: topics.collect(), ..OffsetCommitResponse::default() }
+    }
+
+    /// The wall-clock time of the last OffsetCommit by a consumer that assigns its own partitions.
+    /// Kept in memory only: the stored commit times do not tell it from a member or a reset.
+    #[must_use]
+    pub fn standalone_commit_ms(&self, group: &str) -> Option<i64> {
+        self.standalone_commits.get(group).copied()
     }
 
     fn commit(
@@ -99,4 +109,10 @@ impl Coordinator {
         group.renew_session_on_commit(&request.member_id, now_ms, timers);
         Ok(())
     }
+}
+
+/// Recognizes the CLI, the console and Java's admin client. Only the client ID tells their resets
+/// from a consumer's commit.
+fn is_admin_tool(client: &Client) -> bool {
+    matches!(client.id.as_str(), "barnabas" | "console") || client.id.starts_with("adminclient-")
 }

@@ -10,6 +10,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use crate::GroupOutput;
 use crate::coordinator::Coordinator;
 use crate::fixture::{Fixture, GROUP, commit, join_with, sync};
+use crate::output::Client;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 const CHECK_MS: i64 = 600_000;
@@ -46,6 +47,30 @@ fn rejects_non_member_commit_to_active_group() {
     assert_eq!(fixture.commit("ghost", 1, 1), ErrorCode::UNKNOWN_MEMBER_ID);
     assert_eq!(fixture.commit(&members[0], 0, 1), ErrorCode::ILLEGAL_GENERATION);
     assert_eq!(fixture.commit(&members[0], 1, 1), ErrorCode::NONE);
+}
+
+#[test]
+fn remembers_only_commits_of_standalone_consumers() {
+    let mut fixture = Fixture::new();
+    fixture.commit("", -1, 5);
+    let first_ms = fixture.now_ms;
+    fixture.advance(1_000);
+    for id in ["barnabas", "console", "adminclient-1"] {
+        let client = Client { id: id.to_owned(), version: 8, ..Client::default() };
+        let (reset, mut output) = (commit("", -1, 0), GroupOutput::default());
+        let _ = fixture.coordinator.commit_offsets(&reset, &client, fixture.now_ms, &mut output);
+        fixture.collect_output(output);
+    }
+    assert_eq!(offset_of(&fixture.coordinator, "t"), 0);
+    assert_eq!(fixture.coordinator.standalone_commit_ms(GROUP), Some(first_ms));
+    fixture.advance(8 * DAY_MS);
+    assert_eq!(fixture.coordinator.standalone_commit_ms(GROUP), None, "the group has expired");
+
+    let mut fixture = Fixture::new();
+    let members = fixture.stable_group(1);
+    assert_eq!(fixture.commit(&members[0], 1, 1), ErrorCode::NONE);
+    assert_eq!(fixture.commit("", -1, 1), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(fixture.coordinator.standalone_commit_ms(GROUP), None);
 }
 
 #[test]

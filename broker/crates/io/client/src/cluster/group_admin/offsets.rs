@@ -1,13 +1,18 @@
 //! Fetches and commits group offsets.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use barnabas_metadata::reserved::STANDALONE_COMMIT_RESOURCE;
 use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
 use barnabas_wire::api::{OffsetCommitRequest, OffsetFetchRequest};
 
 use crate::PeerAddress;
+use crate::cluster::admin::describe_request;
 use crate::cluster::error::{ClientError, Rejection, Result};
+use crate::cluster::link_wire::parse_entries;
+use crate::cluster::tenants::no_result;
 use crate::cluster::{Client, Partition, retry};
 
 impl Client {
@@ -70,6 +75,24 @@ impl Client {
         }
         committed.retain(|_, offset| *offset >= 0);
         Ok(committed)
+    }
+
+    /// The time since a consumer that is not a member last committed for the group. `None` if the
+    /// coordinator has seen no such commit, or is Apache Kafka.
+    pub async fn standalone_commit_age(
+        &self,
+        coordinator: &PeerAddress,
+        group: &str,
+    ) -> Result<Option<Duration>> {
+        // Apache Kafka logs an error for each request with an unknown resource type.
+        if Box::pin(self.extensions_level()).await?.is_none() {
+            return Ok(None);
+        }
+        let request = describe_request(STANDALONE_COMMIT_RESOURCE, &[group.to_owned()], None);
+        let result = self.send(coordinator, request).await?.results.pop().ok_or_else(no_result)?;
+        Rejection::check(group, result.error_code, result.error_message)?;
+        let age_ms: Option<u64> = parse_entries("commit age", &result.configs)?;
+        Ok(age_ms.map(Duration::from_millis))
     }
 
     /// Commits offsets for an empty group.

@@ -13,7 +13,7 @@ use barnabas_metadata::config::{
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
 use barnabas_metadata::reserved::{
     BACKUP_RESOURCE, BLOCKS_RESOURCE, CONNECTIONS_RESOURCE, LINK_RESOURCE, REVOCATIONS_RESOURCE,
-    SIZES_RESOURCE,
+    SIZES_RESOURCE, STANDALONE_COMMIT_RESOURCE,
 };
 use barnabas_metadata::tenant::VISIBLE_BROKER_CONFIGS;
 use barnabas_net::{CompletedRequest, External};
@@ -30,6 +30,7 @@ use super::resource_id::ResourceId;
 use super::{connections, links, sizes, tenants};
 use crate::access::Operation;
 use crate::api::call::{BadRequest, Call, Excess};
+use crate::api::groups::standalone_commit;
 use crate::api::resource_error::ResourceError;
 use crate::api::{Reply, RequestContext};
 use crate::node::Node;
@@ -87,6 +88,7 @@ async fn call_extension(
         LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
         SIZES_RESOURCE => Ok(Box::pin(sizes::describe(ctx, resource)).await),
         BACKUP_RESOURCE => backup_status(ctx),
+        STANDALONE_COMMIT_RESOURCE => standalone_commit::describe(ctx, &resource.resource_name),
         CONNECTIONS_RESOURCE | REVOCATIONS_RESOURCE | BLOCKS_RESOURCE => {
             Box::pin(connections::describe(ctx, resource)).await
         }
