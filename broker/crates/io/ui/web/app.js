@@ -67,7 +67,7 @@ function view(data, [section, name, tab]) {
       return name ? topicView(data, name, tab) : topicsView(data);
     case "schemas": return name ? subjectView(name, tab) : schemasView(data);
     case "groups":
-      if (tab === "reset") return resetView(data, name);
+      if (tab === "reset") return resetView(name);
       return name === undefined ? groupsView(data) : groupView(data, name);
     case "connections": return connectionsView(name);
     case "connect": return connectView(data, name, tab);

@@ -103,7 +103,7 @@ type ResetOutcome = { partitions: number, };
 
 type ResetPlan = { group: string, changes: Array<Change>, };
 
-type ResetPreview = { plan: ResetPlan, notes: Array<string>, warning: string | null, };
+type ResetPreview = { plan: ResetPlan, notes: Array<string>, warnings: Array<string>, };
 
 type ResetRequest = { group: string, topic: string | null, partition: number | null, to: string | null, shift: number | null, };
 
