@@ -1,10 +1,12 @@
 //! Publishes an Event when a KafkaTopic adopts a topic that has records, such as one that an
 //! earlier namespace of the same name left behind.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus};
 use futures::StreamExt;
+use kube::ResourceExt;
 use kube::runtime::events::EventType;
 use tokio::time::timeout;
 
@@ -16,10 +18,31 @@ use crate::managed::WorkerContext;
 /// Bounds the query of the partition leaders, which delays the statuses of a batch.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Whether `status` is the first in which the resource manages this topic.
-#[must_use]
-pub(super) fn is_first(topic: &Topic, status: &KafkaTopicStatus) -> bool {
-    status.topic_id.is_some() && status.topic_id != topic.taken_over_id
+/// The UIDs of the resources whose topics were created and are not in the metadata yet. When such a
+/// topic appears, it looks like an existing one.
+#[derive(Default)]
+pub(super) struct Creations(BTreeSet<String>);
+
+impl Creations {
+    /// Whether `status` is the first in which the resource manages a topic that it did not create.
+    /// `is_created` is whether this reconciliation created the topic.
+    pub(super) fn is_adoption(
+        &mut self,
+        topic: &Topic,
+        status: &KafkaTopicStatus,
+        is_created: bool,
+    ) -> bool {
+        let uid = topic.resource.uid().unwrap_or_default();
+        if is_created {
+            self.0.insert(uid.clone());
+        }
+        status.topic_id.is_some() && status.topic_id != topic.taken_over_id && !self.0.remove(&uid)
+    }
+
+    /// Forgets all resources except those of `uids`.
+    pub(super) fn retain(&mut self, uids: &BTreeSet<String>) {
+        self.0.retain(|uid| uids.contains(uid));
+    }
 }
 
 /// Publishes the Events of the `adopted` topics. If the leaders do not respond, every topic gets
@@ -56,7 +79,24 @@ fn note(name: &str, records: Option<i64>) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
+    use super::super::plan::tests::resource;
+    use super::super::validate::validate;
     use super::*;
+
+    #[test]
+    fn created_topic_that_appears_late_is_not_adopted() {
+        let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
+        let found = KafkaTopicStatus { topic_id: Some("a".to_owned()), ..Default::default() };
+        let mut creations = Creations::default();
+        assert!(!creations.is_adoption(&topic, &found, true));
+        assert!(!creations.is_adoption(&topic, &KafkaTopicStatus::default(), true));
+        assert!(!creations.is_adoption(&topic, &found, false));
+        assert!(creations.is_adoption(&topic, &found, false));
+        let managed = Topic { taken_over_id: found.topic_id.clone(), ..topic };
+        assert!(!creations.is_adoption(&managed, &found, false));
+    }
 
     #[test]
     fn reports_topic_unless_it_is_known_to_be_empty() {

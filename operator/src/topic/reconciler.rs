@@ -14,6 +14,7 @@ use kube::api::Api;
 use kube::runtime::events::EventType;
 use prometheus::{Histogram, IntGauge};
 
+use super::adoption::{self, Creations};
 use super::apply::apply;
 use super::observe::{Layout, ObservedTopics, moves, observe};
 use super::plan;
@@ -22,7 +23,7 @@ use super::step::TopicStep;
 use super::unmanaged::{TenantTopics, claimed};
 use super::usage::{UsageReporter, carry_over};
 use super::validate::{Intent, Topic, claimants, is_paused, superseded, validate};
-use super::{FINALIZER, adoption, finalizer, status, tenancy};
+use super::{FINALIZER, finalizer, status, tenancy};
 use crate::condition::{self, Health, UNOBSERVED_MAX};
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
@@ -50,6 +51,7 @@ pub(crate) struct TopicReconciler {
     /// The node pools of tenants' prefixes, as of the last resync.
     prefixes: Requirements,
     usage: UsageReporter,
+    creations: Creations,
 }
 
 impl Reconciler for TopicReconciler {
@@ -68,6 +70,7 @@ impl Reconciler for TopicReconciler {
             tenant_topics: None,
             prefixes: Requirements::new(),
             usage: UsageReporter::default(),
+            creations: Creations::default(),
         }
     }
 
@@ -97,9 +100,7 @@ impl Reconciler for TopicReconciler {
         let mut topics: Vec<Topic> =
             resources.iter().map(|resource| self.topic(resource)).collect();
         if full {
-            let uids: BTreeSet<String> =
-                topics.iter().filter_map(|topic| topic.resource.uid()).collect();
-            self.written.retain(|uid, _| uids.contains(uid));
+            self.retain(&topics);
         }
         // Read before the first wait, so that no step rests on a cluster that was not observed.
         let trust = self.context.trust(&self.key).map(drop);
@@ -138,6 +139,7 @@ impl Reconciler for TopicReconciler {
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut outcomes) => {
+                Box::pin(self.report_adoptions(&outcomes)).await;
                 self.add_usage(&mut outcomes, full);
                 // A broker partitioned from the controllers would reject requests indefinitely.
                 if full && outcomes.iter().any(TopicReport::is_retrying) {
@@ -176,6 +178,13 @@ impl TopicReconciler {
         topic
     }
 
+    /// Forgets the resources that are not among `all`.
+    fn retain(&mut self, all: &[Topic]) {
+        let uids: BTreeSet<String> = all.iter().filter_map(|topic| topic.resource.uid()).collect();
+        self.written.retain(|uid, _| uids.contains(uid));
+        self.creations.retain(&uids);
+    }
+
     fn resources(&self) -> Vec<Arc<KafkaTopic>> {
         self.context.members_of(&self.key)
     }
@@ -190,12 +199,7 @@ impl TopicReconciler {
             return TenancyDecisions::default();
         }
         let mut grants = self.context.grants(&self.key, &tenant_resources).await;
-        // A paused topic is charged its actual size, which a lowered spec no longer shows.
-        let is_edited = |topic: &KafkaTopic| {
-            let observed = self.last_status(topic).and_then(|it| it.observed_generation);
-            observed != topic.metadata.generation
-        };
-        let recounts = full || tenant_resources.iter().any(|it| is_paused(it) && is_edited(it));
+        let recounts = full || tenant_resources.iter().any(|it| self.needs_recount(it));
         self.load_tenant_topics(&grants, recounts).await;
         if self.tenant_topics.is_none() {
             // Usage is not known yet, so limits cannot be checked.
@@ -236,6 +240,12 @@ impl TopicReconciler {
             decisions.report_missing(&self.key);
         }
         decisions
+    }
+
+    /// A paused topic is charged its actual size, which a lowered spec no longer shows.
+    fn needs_recount(&self, topic: &KafkaTopic) -> bool {
+        let observed = || self.last_status(topic).and_then(|it| it.observed_generation);
+        is_paused(topic) && observed() != topic.metadata.generation
     }
 
     /// Applies the node pools and replication bounds of tenants.
@@ -327,7 +337,6 @@ impl TopicReconciler {
         };
         let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
-        let existing: BTreeSet<String> = observed.topics.keys().cloned().collect();
         let mut steps: BTreeMap<String, TopicStep> =
             owned.iter().map(|topic| (topic.name.clone(), plan::plan(topic, &observed))).collect();
         let rejected = tenancy::rejected(&owned, decisions);
@@ -337,10 +346,10 @@ impl TopicReconciler {
         steps.extend(blocked.clone());
         self.publish(requirements(topics, &steps, decisions, &superseded), is_complete);
         let requests = plan::gather(&steps);
+        let planned = steps.clone();
         if requests == plan::Requests::default() {
             self.report_changes(&owned, &steps).await;
         } else {
-            let planned = steps.clone();
             let changed = self.change(&owned, &mut observed, steps, requests);
             steps = join(changed, self.report_changes(&owned, &planned)).await.0?;
             steps.extend(blocked);
@@ -352,7 +361,10 @@ impl TopicReconciler {
                 let status = status::status(topic, &observed, &step, now);
                 let finalizer_added = finalizer_added.contains(&topic.name);
                 let release = step == TopicStep::Release;
-                Some(TopicReport { topic: topic.clone(), release, finalizer_added, status })
+                let is_created = matches!(planned.get(&topic.name), Some(TopicStep::Create(_)))
+                    && !matches!(step, TopicStep::Stall { .. });
+                let report = TopicReport::new(topic, release, status);
+                Some(TopicReport { finalizer_added, is_created, ..report })
             }
             Some(_) if decisions.keeps_status(&*topic.resource, topic.taken_over_id.is_some()) => {
                 None
@@ -360,13 +372,20 @@ impl TopicReconciler {
             Some(health) => {
                 let status = status::unknown(topic, &health, now);
                 let release = topic.intent != Intent::Exist && health.unobserved.is_none();
-                Some(TopicReport { topic: topic.clone(), release, finalizer_added: false, status })
+                Some(TopicReport::new(topic, release, status))
             }
         };
-        let reports: Vec<TopicReport> = topics.iter().filter_map(outcome).collect();
-        let adopted = adopted(&reports, &existing);
-        Box::pin(adoption::report(&self.context, &self.key, &adopted)).await;
-        Ok(reports)
+        Ok(topics.iter().filter_map(outcome).collect())
+    }
+
+    async fn report_adoptions(&mut self, reports: &[TopicReport]) {
+        let mut adopted = Vec::new();
+        for report in reports {
+            if self.creations.is_adoption(&report.topic, &report.status, report.is_created) {
+                adopted.push(&report.topic);
+            }
+        }
+        adoption::report(&self.context, &self.key, &adopted).await;
     }
 
     /// Sends the requests and returns each topic's remaining step.
@@ -518,12 +537,8 @@ impl TopicReconciler {
                 health,
             )?;
             let is_released = topic.intent == Intent::Release;
-            Some(TopicReport {
-                topic: topic.clone(),
-                release: is_released || (release && topic.intent == Intent::Delete),
-                finalizer_added: false,
-                status: status::unknown(topic, &health, now),
-            })
+            let release = is_released || (release && topic.intent == Intent::Delete);
+            Some(TopicReport::new(topic, release, status::unknown(topic, &health, now)))
         };
         let mut reported = 0;
         let outcomes = topics.iter().filter_map(outcome).filter(|outcome| {
@@ -605,12 +620,6 @@ impl TopicReconciler {
     }
 }
 
-/// The topics of the `reports` that were just taken over, and were `existing` before any change.
-fn adopted<'a>(reports: &'a [TopicReport], existing: &BTreeSet<String>) -> Vec<&'a Topic> {
-    let first = reports.iter().filter(|it| adoption::is_first(&it.topic, &it.status));
-    first.map(|it| &it.topic).filter(|topic| existing.contains(&topic.name)).collect()
-}
-
 /// The health of a resource whose topic is managed by another resource.
 fn conflict_health(topic: &Topic, owner: &str) -> Health {
     let message = format!(
@@ -628,10 +637,16 @@ struct TopicReport {
     release: bool,
     /// Whether the finalizer was added in this reconciliation.
     finalizer_added: bool,
+    /// Whether this reconciliation requested the topic's creation, and Kafka did not refuse it.
+    is_created: bool,
     status: KafkaTopicStatus,
 }
 
 impl TopicReport {
+    fn new(topic: &Topic, release: bool, status: KafkaTopicStatus) -> Self {
+        Self { topic: topic.clone(), release, finalizer_added: false, is_created: false, status }
+    }
+
     /// Like [`Topic::finalizer_change`], but a released resource loses the finalizer.
     fn finalizer_change(&self) -> Option<bool> {
         if self.release {

@@ -210,3 +210,16 @@ async fn old_cluster_does_not_overwrite_status_of_moved_topic() {
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kube(_))));
     assert_eq!(api.get("kafkatopics", ("kafka", "a")).unwrap()["status"], moved["status"]);
 }
+
+#[tokio::test]
+async fn recounts_once_after_paused_topic_is_edited() {
+    let (mut worker, _) = worker(Vec::new());
+    let mut edited = topic("a", &in_sync());
+    edited.metadata.generation = Some(2);
+    assert!(!worker.needs_recount(&edited), "the spec is applied");
+    edited.annotations_mut().insert(barnabas_crds::labels::PAUSED.to_owned(), "true".to_owned());
+    assert!(worker.needs_recount(&edited));
+    let written = KafkaTopicStatus { observed_generation: Some(2), ..Default::default() };
+    worker.written.insert("a".to_owned(), written);
+    assert!(!worker.needs_recount(&edited));
+}
