@@ -69,6 +69,7 @@ impl UserReconciler {
         let before = std::mem::take(&mut self.departed);
         let (mut due, mut names) = (Vec::new(), MovedUsers::new());
         for resource in self.departures() {
+            self.note_revocation(&resource);
             let uid = resource.uid().unwrap_or_default();
             let Some(entry) = self.ledger.get(&uid).filter(|_| !in_batch.contains(&uid)) else {
                 continue;
@@ -102,14 +103,19 @@ impl UserReconciler {
         for resource in batch {
             let uid = resource.uid().unwrap_or_default();
             if moved::has_foreign_status(resource) && self.last_status(resource).is_none() {
-                let requested = revocation::requested(resource);
-                self.ledger.update(&uid, |entry| {
-                    entry.owes_revocation = entry.revoke.is_some_and(|it| it < requested);
-                });
+                self.note_revocation(resource);
             }
             localized.push(moved::localized(resource, self.ledger.get(&uid)));
         }
         localized
+    }
+
+    /// Records an `authentication.revoke` that was raised while the resource was away.
+    fn note_revocation(&mut self, resource: &KafkaUser) {
+        let requested = revocation::requested(resource);
+        self.ledger.update(&resource.uid().unwrap_or_default(), |entry| {
+            entry.owes_revocation |= entry.revoke.is_some_and(|it| it < requested);
+        });
     }
 
     /// Removes the reports of departed resources, whose statuses belong to their new clusters. The

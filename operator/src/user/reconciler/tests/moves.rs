@@ -150,14 +150,22 @@ async fn deletion_and_revocation_reach_old_cluster_after_outage() {
 
 #[tokio::test]
 async fn carries_out_missed_revocation_on_return() {
-    let mut world = granted(TENANT, &spec()).await;
-    world.apply(TENANT, &away(revoked(spec())));
-    report_from_away(&world, TENANT);
-    reissue(&world, TENANT);
-    world.apply(TENANT, &revoked(spec()));
-    world.settle().await;
-    assert!(world.kafka.state().revocations.contains_key("shop.app"));
-    assert_eq!(world.kafka.account("shop.app").passwords.len(), 1);
+    for has_foreign_status in [true, false] {
+        let mut world = granted(TENANT, &spec()).await;
+        world.apply(TENANT, &away(revoked(spec())));
+        if has_foreign_status {
+            report_from_away(&world, TENANT);
+        } else {
+            world.kafka.state().fails_after = Some(0);
+            assert!(world.reconcile(None).await.is_err());
+            world.kafka.state().fails_after = None;
+        }
+        reissue(&world, TENANT);
+        world.apply(TENANT, &revoked(spec()));
+        world.settle().await;
+        assert!(world.kafka.state().revocations.contains_key("shop.app"));
+        assert_eq!(world.kafka.account("shop.app").passwords.len(), 1);
+    }
 }
 
 #[tokio::test]
