@@ -46,6 +46,7 @@ type Section = &'static [(&'static str, &'static [Row])];
 const COMPILES: Coverage = Skipped("it compiles for minutes: the trial of `make release` does it");
 const ADOPTION: Coverage = Skipped("the scenario `adoption` runs the same command");
 const TWO_CLUSTERS: Coverage = Skipped("it needs a second cluster: see the shard `links`");
+const INCIDENT: Coverage = Skipped("it needs a fault: the scenario `incidents` runs the commands");
 const MOCKED: Coverage = Skipped("it needs minikube: xtask/tests/laptop.rs runs it against a mock");
 
 const SECTIONS: [Section; 6] = [START, APPLICATIONS, OPERATIONS, STANDALONE, REFERENCE, INTERNALS];
@@ -360,6 +361,21 @@ const REFERENCE: Section = &[
         &[
             ("grep refused", Skipped("it needs a client that was denied")),
             ("get barnabas", Skipped("it needs a resource that is not ready")),
+        ],
+    ),
+    (
+        "docs/troubleshooting/incidents.md",
+        &[
+            ("--by local", INCIDENT),
+            ("topic pause", INCIDENT),
+            ("top clients", INCIDENT),
+            ("topic trim", INCIDENT),
+            ("group describe", Skipped("it needs a stuck consumer")),
+            ("--shift 1", Skipped("it needs a stuck consumer")),
+            ("--grep customer-42", Skipped("it needs a compacted topic with that key")),
+            ("max.compaction.lag.ms", Skipped("it needs a compacted topic with that key")),
+            ("backup list", Skipped("it needs a bucket: the stage `cli` runs the same command")),
+            ("backup verify", Skipped("it needs a restore: see the scenario `team-recovery`")),
         ],
     ),
 ];
