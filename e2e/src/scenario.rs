@@ -41,6 +41,7 @@ mod full_cluster_crash;
 mod gitops;
 mod gitops_example;
 mod hibernation;
+mod incidents;
 mod lifetime;
 mod link;
 mod maintenance;
@@ -241,6 +242,7 @@ const LONG: &[Scenario] = &[
     Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
     Scenario { name: "team-limits", isolation: Isolation::ALONE, run: team_limits::run },
     Scenario { name: "small-volumes", isolation: Isolation::ALONE, run: small_volumes::run },
+    Scenario { name: "incidents", isolation: Isolation::ALONE, run: incidents::run },
     Scenario {
         name: "operator-capacity-large",
         isolation: Isolation::ALONE,

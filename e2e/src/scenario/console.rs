@@ -111,6 +111,10 @@ impl Browser<'_> {
         Ok(())
     }
 
+    pub(super) fn get(&self, path: &str) -> Result<Value> {
+        Ok(serde_json::from_str(&self.curl("events-bootstrap", path, &["--fail-with-body"])?)?)
+    }
+
     fn post(&self, path: &str, body: &Value) -> Result<Value> {
         let [file, jar] = ["body", "cookies"].map(|name| self.user.files.path(name));
         fs::write(&file, body.to_string())?;

@@ -21,7 +21,7 @@ const TOPIC: &str = "kafkatopic/orders";
 const WAVE: &str = "argocd.argoproj.io/sync-wave";
 
 pub(super) fn run(fixture: &Fixture<'_>, name: &str) -> Result<()> {
-    let engine = Engine { fixture, name, program: build(name)? };
+    let engine = Engine::new(fixture, name)?;
     let first = first_commit(&fixture.namespace)?;
     sync_cluster_last(&engine, &first)?;
     revoke_during_hold(&engine, &first)?;
@@ -48,15 +48,19 @@ pub(super) fn run(fixture: &Fixture<'_>, name: &str) -> Result<()> {
     prune_crds(&engine)
 }
 
-struct Engine<'a> {
+pub(super) struct Engine<'a> {
     fixture: &'a Fixture<'a>,
     name: &'a str,
     program: PathBuf,
 }
 
-impl Engine<'_> {
+impl<'a> Engine<'a> {
+    pub(super) fn new(fixture: &'a Fixture<'a>, name: &'a str) -> Result<Self> {
+        Ok(Self { fixture, name, program: build(name)? })
+    }
+
     /// Applies `current`, prunes the rest of `previous`, and waits until `current` is healthy.
-    fn sync(&self, previous: &[Value], current: &[Value]) -> Result<()> {
+    pub(super) fn sync(&self, previous: &[Value], current: &[Value]) -> Result<()> {
         let dir = tempfile::tempdir()?;
         let mut command = Command::new(&self.program);
         command.arg(self.fixture.local_cluster.kubeconfig());

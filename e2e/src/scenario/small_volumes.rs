@@ -25,10 +25,19 @@ const RECORDS: u64 = (3 * VOLUME_BYTES).div_ceil(RECORD_BYTES);
 const LOAD_TIMEOUT: Duration = Duration::from_secs(2 * RECORDS / RECORDS_PER_SECOND);
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    with_volumes(fixture, VOLUME_BYTES, |volumes| write(fixture, volumes))
+}
+
+/// Runs `work` with volumes of `bytes` for three brokers of `events`, and then deletes the cluster.
+pub(super) fn with_volumes(
+    fixture: &Fixture<'_>,
+    bytes: u64,
+    work: impl FnOnce(&[LoopVolume]) -> Result<()>,
+) -> Result<()> {
     let root = tempfile::tempdir_in(fixture.local_cluster.private_dir("loop-volumes")?)?;
-    let volumes = (0..3).map(|broker| provide_volume(fixture, root.path(), broker));
+    let volumes = (0..3).map(|broker| provide_volume(fixture, root.path(), broker, bytes));
     let volumes = volumes.collect::<Result<Vec<_>>>()?;
-    let outcome = write(fixture, &volumes);
+    let outcome = work(&volumes);
     fixture.kubectl(&["delete", "kafkatopics,kafkausers", "--all", "--timeout=120s"])?;
     fixture.kubectl(&["delete", "kafkaclusters,pvc", "--all", "--timeout=120s"])?;
     fixture.kubectl(&["delete", "pv", "-l", &format!("scenario={}", fixture.namespace)])?;
@@ -36,17 +45,22 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Reserves a file system for a broker's PVC, because the StorageClass does not enforce sizes.
-fn provide_volume(fixture: &Fixture<'_>, root: &Path, broker: u8) -> Result<LoopVolume> {
+fn provide_volume(
+    fixture: &Fixture<'_>,
+    root: &Path,
+    broker: u8,
+    bytes: u64,
+) -> Result<LoopVolume> {
     let (namespace, claim) = (&fixture.namespace, format!("data-events-brokers-{broker}"));
     fs::create_dir(root.join(&claim))?;
-    let volume = LoopVolume::mount(&root.join(&claim), VOLUME_BYTES)?;
+    let volume = LoopVolume::mount(&root.join(&claim), bytes)?;
     fs::set_permissions(volume.path(), Permissions::from_mode(0o777))?;
     let manifest = json!({
         "apiVersion": "v1",
         "kind": "PersistentVolume",
         "metadata": {"name": format!("{namespace}-{broker}"), "labels": {"scenario": namespace}},
         "spec": {
-            "capacity": {"storage": VOLUME_BYTES.to_string()},
+            "capacity": {"storage": bytes.to_string()},
             "accessModes": ["ReadWriteOnce"],
             "storageClassName": "standard",
             "claimRef": {"namespace": namespace, "name": claim},

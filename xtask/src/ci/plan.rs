@@ -131,7 +131,7 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "lifetime", phases: &[Phase::alone(&["lifetime", "team-limits"])] },
     Shard { name: "console", phases: &[Phase::alone(&["console"])] },
     Shard { name: "adoption", phases: &[Phase::alone(&["adoption"])] },
-    Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
+    Shard { name: "gitops", phases: &[Phase::alone(&["gitops", "incidents"])] },
     Shard {
         name: "installation",
         phases: &[Phase::alone(&["installation", "redeploy", "standalone"])],

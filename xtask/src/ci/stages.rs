@@ -143,6 +143,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("lifetime", "A cluster's life with every feature enabled", || alone("lifetime")),
     stage("team-limits", "Three teams reach their limits, and recover", || alone("team-limits")),
     stage("small-volumes", "Retention on volumes of one segment", || alone("small-volumes")),
+    stage("incidents", "The manual's incidents, under Flux", || alone("incidents")),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
