@@ -13,6 +13,6 @@ mod storage;
 mod tests;
 
 pub use facts::{Facts, PartitionFacts, Volume};
-pub use gather::{Diagnosis, Subject, Unchecked};
-pub use judge::find;
+pub use gather::{Denials, Diagnosis, Subject, Unchecked};
+pub use judge::{find, judge};
 pub use problem::{Kind, Problem, Severity};

@@ -87,6 +87,11 @@ impl TopicSizes {
         now.checked_sub(before).filter(|_| epoch == earlier_epoch)
     }
 
+    /// The partitions whose leaders have reported.
+    pub fn partitions(&self) -> impl Iterator<Item = (&Partition, &LeaderSize)> {
+        self.0.iter()
+    }
+
     /// Adds the report of a broker.
     pub fn add(&mut self, report: LeaderSizes) {
         for (topic, partitions) in report {

@@ -18,7 +18,7 @@ use super::facts::{Facts, PartitionFacts, Volume};
 use super::judge::find;
 use super::problem::{Problem, broker_names};
 use crate::PeerAddress;
-use crate::cluster::error::{ClientError, Result};
+use crate::cluster::error::{ClientError, Rejection, Result};
 use crate::cluster::link_wire::{backup_request, parse_reply};
 use crate::cluster::{Client, ConfigQuery, Metadata, Moves};
 
@@ -60,6 +60,17 @@ pub enum Subject {
     Backups,
 }
 
+/// The requests that are not sent, because ACLs would deny them and brokers audit every denial.
+#[derive(Clone, Debug, Default)]
+pub struct Denials {
+    /// The usage of tenants.
+    pub tenants: bool,
+    /// The status of backups.
+    pub backups: bool,
+    /// The configs of these topics.
+    pub topics: BTreeSet<String>,
+}
+
 /// The part of a broker's backup status that matters here.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -89,14 +100,31 @@ impl Client {
         moves: &Moves,
         log_dirs: &[(i32, DescribeLogDirsResponse)],
     ) -> Diagnosis {
+        let mut denials = Denials::default();
+        let (facts, unchecked) = self.gather_facts(metadata, moves, log_dirs, &mut denials).await;
+        Diagnosis { problems: find(PartitionFacts::all(metadata, moves), &facts), unchecked }
+    }
+
+    /// The input of [`Client::diagnose`], for a caller that polls. Adds the topics whose configs
+    /// cannot be described to `denials`.
+    pub async fn gather_facts(
+        &self,
+        metadata: &Metadata,
+        moves: &Moves,
+        log_dirs: &[(i32, DescribeLogDirsResponse)],
+        denials: &mut Denials,
+    ) -> (Facts, Vec<Unchecked>) {
         let lagging = lagging_topics(metadata, moves);
-        let min_isr = timed(QUERY_TIMEOUT, Box::pin(self.min_isr_of(&lagging)));
+        let asked: Vec<String> =
+            lagging.iter().filter(|it| !denials.topics.contains(*it)).cloned().collect();
+        let min_isr = timed(QUERY_TIMEOUT, Box::pin(self.min_isr_of(&asked)));
         let (min_isr, (mut facts, of_extensions)) =
-            join(min_isr, Box::pin(self.extension_facts(metadata))).await;
+            join(min_isr, Box::pin(self.extension_facts(metadata, denials))).await;
         facts.brokers = metadata.brokers.keys().copied().collect();
         let mut causes = vec![(Subject::Volumes, add_log_dirs(&mut facts, metadata, log_dirs))];
         causes.push(match min_isr {
             Ok(found) => {
+                denials.topics.extend(asked.into_iter().filter(|it| !found.contains_key(it)));
                 facts.min_isr = found;
                 let is_partial = facts.min_isr.len() < lagging.len();
                 (Subject::MinIsr, is_partial.then(|| lacks("DescribeConfigs on some topics")))
@@ -106,10 +134,7 @@ impl Client {
         let causes = causes.into_iter().chain(of_extensions);
         let unchecked =
             causes.filter_map(|(subject, cause)| Some(Unchecked { subject, cause: cause? }));
-        Diagnosis {
-            problems: find(PartitionFacts::all(metadata, moves), &facts),
-            unchecked: unchecked.collect(),
-        }
+        (facts, unchecked.collect())
     }
 
     /// Omits the topics whose configs cannot be described.
@@ -132,6 +157,7 @@ impl Client {
     async fn extension_facts(
         &self,
         metadata: &Metadata,
+        denials: &Denials,
     ) -> (Facts, Vec<(Subject, Option<String>)>) {
         let level = timed(QUERY_TIMEOUT, Box::pin(self.extensions_level())).await;
         if matches!(level, Ok(None)) {
@@ -139,9 +165,9 @@ impl Client {
         }
         let mut queries = Vec::new();
         for broker in metadata.brokers.values() {
-            queries.push(timed(BROKER_TIMEOUT, Box::pin(self.backup_summary(broker))));
+            queries.push(timed(BROKER_TIMEOUT, Box::pin(self.backup_summary(broker, denials))));
         }
-        let tenants = self.tenants_if(!matches!(level, Ok(Some(0))));
+        let tenants = self.tenants_if(!matches!(level, Ok(Some(0))), denials);
         let (tenants, backups) = join(tenants, join_all(queries)).await;
         let (mut facts, mut of_backups, mut has_bucket) = (Facts::default(), None, false);
         for (id, result) in metadata.brokers.keys().zip(backups) {
@@ -161,17 +187,28 @@ impl Client {
         (facts, vec![(Subject::Tenants, of_tenants), (Subject::Backups, of_backups)])
     }
 
-    async fn tenants_if(&self, may_exist: bool) -> Result<Vec<TenantUsage>> {
+    async fn tenants_if(&self, may_exist: bool, denials: &Denials) -> Result<Vec<TenantUsage>> {
         if !may_exist {
             return Ok(Vec::new());
         }
+        deny_if(denials.tenants)?;
         Ok(timed(QUERY_TIMEOUT, Box::pin(self.tenant_usage(None, BROKER_TIMEOUT))).await?.0)
     }
 
     /// Returns `None` if the broker has no bucket.
-    async fn backup_summary(&self, broker: &PeerAddress) -> Result<Option<BackupStatus>> {
+    async fn backup_summary(
+        &self,
+        broker: &PeerAddress,
+        denials: &Denials,
+    ) -> Result<Option<BackupStatus>> {
+        deny_if(denials.backups)?;
         parse_reply(self.send(broker, backup_request()).await?)
     }
+}
+
+fn deny_if(is_denied: bool) -> Result<()> {
+    let code = if is_denied { ErrorCode::CLUSTER_AUTHORIZATION_FAILED } else { ErrorCode::NONE };
+    Ok(Rejection::check("cluster", code, None)?)
 }
 
 async fn timed<T>(limit: Duration, query: impl Future<Output = Result<T>>) -> Result<T> {

@@ -46,7 +46,7 @@ pub fn find<'a>(
 }
 
 /// Reports each problem of a partition, with the brokers that cause it.
-fn judge(partition: PartitionFacts<'_>, facts: &Facts, mut report: impl FnMut(Kind, &[i32])) {
+pub fn judge(partition: PartitionFacts<'_>, facts: &Facts, mut report: impl FnMut(Kind, &[i32])) {
     let lagging: Vec<i32> = partition.lagging().collect();
     if !partition.has_leader {
         report(Kind::PartitionsOffline, partition.replicas);
