@@ -75,6 +75,8 @@ const FILES: &[(&str, &str)] = embed![
     "/views/listing.js",
     "/views/operations.js",
     "/views/overview.js",
+    "/views/partitions.js",
+    "/views/problems.js",
     "/views/produce.js",
     "/views/record.js",
     "/views/record-list.js",

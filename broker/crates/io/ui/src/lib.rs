@@ -24,6 +24,7 @@ mod matches;
 mod message;
 mod moment;
 mod monitor;
+mod partitions;
 pub mod position;
 mod query;
 mod rates;

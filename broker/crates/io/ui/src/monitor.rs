@@ -112,7 +112,7 @@ impl State {
     }
 }
 
-/// Metadata responses omit offline brokers, so their racks come from the previous snapshot.
+/// Adds the brokers that only replica lists name. Their racks come from the previous snapshot.
 fn add_offline_brokers(snapshot: &mut Snapshot, previous: &BTreeMap<i32, Broker>) {
     let ids: BTreeSet<i32> =
         snapshot.partitions().flat_map(|(_, _, it)| it.replicas.iter().copied()).collect();

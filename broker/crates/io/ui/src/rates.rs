@@ -1,4 +1,4 @@
-//! Derives rates from the growth of offsets and log sizes, which any Kafka broker reports.
+//! Derives rates from the growth of offsets and byte counts.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -29,21 +29,15 @@ struct Series(Box<[(u64, i64)]>);
 
 impl Counters {
     pub(crate) fn new(snapshot: &Snapshot) -> Self {
-        let series = |value: fn(&Partition) -> Option<i64>| {
-            let all = snapshot.partitions();
-            Series::new(
-                all.filter_map(|(topic, index, it)| Some((hash(&(topic, index)), value(it)?))),
-            )
-        };
+        let partitions = || snapshot.partitions();
+        let ends =
+            partitions().filter_map(|(topic, index, it)| Some((hash(&(topic, index)), it.end?)));
+        let bytes = partitions().filter_map(|(topic, index, it)| byte_counter(topic, index, it));
         let commits = snapshot.groups.iter().flat_map(|(name, group)| {
             let offsets = group.offsets.iter().flatten();
             offsets.map(move |(partition, offset)| (hash(&(name.as_str(), partition)), *offset))
         });
-        Self {
-            ends: series(|it| it.end),
-            bytes: series(Partition::bytes),
-            commits: Series::new(commits),
-        }
+        Self { ends: Series::new(ends), bytes: Series::new(bytes), commits: Series::new(commits) }
     }
 
     pub(crate) fn retained_bytes(&self) -> usize {
@@ -75,11 +69,15 @@ impl Window {
         Some(self.growth(partition.end?, |it| it.ends.get(key))?.max(0.0))
     }
 
-    /// Bytes appended per second. Estimated from the mean record size if the log shrank.
+    /// Bytes appended per second. If the leader does not count them, estimated from the growth of
+    /// its log, or from the mean record size if the log shrank.
     pub(crate) fn byte_rate(&self, topic: &str, index: i32, partition: &Partition) -> Option<f64> {
-        let (key, bytes) = (hash(&(topic, index)), partition.bytes()?);
-        let records = self.record_rate(topic, index, partition)?;
+        let (key, bytes) = byte_counter(topic, index, partition)?;
         let growth = self.growth(bytes, |it| it.bytes.get(key))?;
+        if partition.appended.is_some() {
+            return Some(growth.max(0.0));
+        }
+        let records = self.record_rate(topic, index, partition)?;
         // Without new records, growth comes from a new leader whose log is larger.
         if growth >= 0.0 && records > 0.0 {
             return Some(growth);
@@ -111,6 +109,14 @@ impl Window {
         let (age, before) = self.earlier.iter().find_map(|(age, it)| Some((age, value(it)?)))?;
         Some(current.saturating_sub(before) as f64 / age.as_secs_f64())
     }
+}
+
+/// The key and value of the appended bytes, or else of the size of the leader's log.
+fn byte_counter(topic: &str, index: i32, partition: &Partition) -> Option<(u64, i64)> {
+    Some(match partition.appended {
+        Some(bytes) => (hash(&(topic, index, partition.appended_epoch)), bytes.cast_signed()),
+        None => (hash(&(topic, index)), partition.bytes()?),
+    })
 }
 
 fn hash(key: &impl Hash) -> u64 {

@@ -1,19 +1,24 @@
 //! Samples a cluster. A request that fails or is denied leaves a gap in the snapshot.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_client::cluster::problems::{
+    Denials, Diagnosis, Facts, PartitionFacts, Subject, Unchecked, find, judge,
+};
 use barnabas_client::cluster::{
-    Client, ClientError, EARLIEST, Health, Isolation, LATEST, Metadata, PROBE_TOPIC, Quorum,
-    metadata_request,
+    Client, ClientError, EARLIEST, Health, Isolation, LATEST, Metadata, Moves, PROBE_TOPIC, Quorum,
+    TopicSizes, metadata_request,
 };
 use barnabas_security::Operation;
 use barnabas_wire::api::describe_log_dirs::DescribeLogDirsPartition;
 use barnabas_wire::api::list_partition_reassignments::OngoingTopicReassignment;
 use barnabas_wire::api::{
-    DescribeLogDirsRequest, DescribeLogDirsResponse, MetadataRequest, MetadataResponse,
+    DescribeClusterRequest, DescribeLogDirsRequest, DescribeLogDirsResponse, MetadataRequest,
+    MetadataResponse,
 };
-use futures::future::{join, join_all, join3};
+use futures::future::{join, join_all, join4};
 use tokio::time::Instant;
 
 use crate::backend::Backend;
@@ -34,13 +39,13 @@ pub(crate) struct Sampler {
     /// Whether the user belongs to a tenant, once that had to be known.
     has_tenant: Option<bool>,
     denied_groups: BTreeMap<String, Denial>,
+    denials: Denials,
+    /// For requests that brokers forward to the controller. Without a quorum, such a request blocks
+    /// its connection for 30 s, and a probe behind it would find a running broker unreachable.
+    forwarding: Option<Arc<Client>>,
 }
 
-/// The responses that require Describe on the cluster.
-struct ClusterDetails {
-    moves: Result<Vec<OngoingTopicReassignment>, String>,
-    log_dirs: Vec<(i32, DescribeLogDirsResponse)>,
-}
+type Reassignments = Result<Vec<OngoingTopicReassignment>, String>;
 
 impl Sampler {
     /// Fails only without metadata.
@@ -48,7 +53,10 @@ impl Sampler {
         if self.expiry.is_none_or(|at| at <= Instant::now()) {
             *self = Self { expiry: Some(Instant::now() + DENIAL_BACKOFF), ..Self::default() };
         }
-        let sampling = Box::pin(self.sample(&backend.client, backend.host.has_controller()));
+        let connect = || Arc::new((backend.connect)(None));
+        let forwarding = Arc::clone(self.forwarding.get_or_insert_with(connect));
+        let has_controller = backend.host.has_controller();
+        let sampling = Box::pin(self.sample(&backend.client, &forwarding, has_controller));
         let (snapshot, status) = join(sampling, backend.host.status()).await;
         let mut snapshot = snapshot.map_err(|it| explain(&it, "Describe on the topics"))?;
         snapshot.name.clone_from(&backend.name);
@@ -72,6 +80,7 @@ impl Sampler {
     async fn sample(
         &mut self,
         client: &Client,
+        forwarding: &Client,
         has_controller: Option<bool>,
     ) -> Result<Snapshot, ClientError> {
         let response = Box::pin(metadata_with_operations(client)).await?;
@@ -89,56 +98,121 @@ impl Sampler {
         if has_controller.is_some() {
             snapshot.gaps.remove(&Section::Quorum);
         }
-        let (offsets, details, groups) = join3(
+        Box::pin(add_fenced_brokers(client, &mut snapshot)).await;
+        let (offsets, sizes, moves, groups) = join4(
             add_offsets(client, &metadata, &mut snapshot),
+            Box::pin(topic_sizes(client, &metadata, may_describe)),
             async {
-                if may_describe { details(client, &metadata, &health.quorum).await } else { None }
+                if may_describe { list_moves(forwarding, &health.quorum).await } else { None }
             },
             groups::list(client, &metadata, &self.denied_groups),
         )
         .await;
-        (self.is_cluster_denied, self.denied_groups) = (details.is_none(), groups.denied);
+        (self.is_cluster_denied, self.denied_groups) = (moves.is_none(), groups.denied);
         snapshot.groups = groups.by_name;
         snapshot.gaps.extend(groups.gap.map(|cause| (Section::Groups, cause)));
         snapshot.gaps.extend(offsets.err().map(|error| (Section::Offsets, error_text(&error))));
-        if let Some(details) = details {
-            add_sizes(&mut snapshot, &details.log_dirs);
-            match details.moves {
-                Ok(moves) => add_moves(&mut snapshot, moves),
-                Err(cause) => drop(snapshot.gaps.insert(Section::Moves, cause)),
-            }
-        } else {
-            snapshot.gaps.insert(Section::Moves, denial("Describe on the cluster"));
-            Box::pin(self.add_tenant_sizes(client, &metadata, &mut snapshot)).await;
+        add_topic_sizes(&mut snapshot, sizes.as_ref());
+        let moves = moves.unwrap_or_else(|| Err(denial("Describe on the cluster")));
+        let moves = moves.unwrap_or_else(|cause| {
+            snapshot.gaps.insert(Section::Moves, cause);
+            Vec::new()
+        });
+        add_moves(&mut snapshot, &moves);
+        let describes_configs = allows(Operation::DescribeConfigs).unwrap_or(true);
+        if self.is_cluster_denied || !describes_configs {
+            self.look_up_tenant(client).await;
         }
         snapshot.scope = Scope {
             describes_cluster: !self.is_cluster_denied,
-            describes_configs: allows(Operation::DescribeConfigs).unwrap_or(true),
+            describes_configs,
             is_unrestricted: allows(Operation::ClusterAction).unwrap_or(!self.is_cluster_denied),
             has_tenant: self.has_tenant == Some(true),
         };
+        let moves = Moves::new(moves, &metadata);
+        Box::pin(self.diagnose(client, &metadata, &moves, &mut snapshot)).await;
         Ok(snapshot)
     }
 
-    /// Brokers show a tenant's members the sizes of its topics without a permission on the cluster.
-    async fn add_tenant_sizes(&mut self, client: &Client, metadata: &Metadata, to: &mut Snapshot) {
+    async fn look_up_tenant(&mut self, client: &Client) {
         if self.has_tenant.is_none() {
             self.has_tenant = match timed(has_tenant(client)).await {
                 Err(error) if is_denied(&error) => Some(false),
                 result => result.ok(),
             };
         }
+    }
+
+    /// Adds the volumes and the problems, as far as the snapshot's scope allows.
+    async fn diagnose(
+        &mut self,
+        client: &Client,
+        metadata: &Metadata,
+        moves: &Moves,
+        snapshot: &mut Snapshot,
+    ) {
+        let scope = snapshot.scope;
         let mut log_dirs = Vec::new();
-        if self.has_tenant == Some(true) {
+        // Brokers show a tenant's members its replicas without a permission on the cluster.
+        if scope.describes_cluster || scope.has_tenant {
             let request = DescribeLogDirsRequest { topics: None };
             log_dirs = client.describe_log_dirs(metadata, &request).await;
         }
-        if log_dirs.iter().any(|(_, response)| !response.results.is_empty()) {
-            add_sizes(to, &log_dirs);
+        if scope.describes_cluster || log_dirs.iter().any(|(_, it)| !it.results.is_empty()) {
+            add_volumes(snapshot, &log_dirs);
         } else {
-            to.gaps.insert(Section::Sizes, denial("Describe on the cluster"));
+            snapshot.gaps.insert(Section::Volumes, denial("Describe on the cluster"));
+        }
+        let denials = &mut self.denials;
+        denials.backups = !scope.describes_configs;
+        denials.tenants = !scope.describes_configs && self.has_tenant == Some(false);
+        let (facts, unchecked) = client.gather_facts(metadata, moves, &log_dirs, denials).await;
+        let (hidden, unchecked): (Vec<Unchecked>, Vec<Unchecked>) =
+            unchecked.into_iter().partition(|it| {
+                (it.subject == Subject::Volumes && !scope.describes_cluster)
+                    || (it.subject == Subject::Tenants && denials.tenants)
+                    || (it.subject == Subject::Backups && denials.backups)
+            });
+        snapshot.hidden = hidden.iter().map(|it| it.subject).collect();
+        mark_partitions(snapshot, PartitionFacts::all(metadata, moves), &facts);
+        let problems = find(PartitionFacts::all(metadata, moves), &facts);
+        snapshot.diagnosis = Diagnosis { problems, unchecked };
+    }
+}
+
+fn mark_partitions<'a>(
+    snapshot: &mut Snapshot,
+    partitions: impl Iterator<Item = PartitionFacts<'a>>,
+    facts: &Facts,
+) {
+    for it in partitions {
+        if let Some(partition) = snapshot.partition_mut(it.topic, it.index) {
+            judge(it, facts, |kind, _| partition.add_problem(kind));
         }
     }
+}
+
+/// Metadata omits fenced brokers, and the user's topics may have no replica on them. Adds none if
+/// the brokers predate KIP-1073.
+async fn add_fenced_brokers(client: &Client, snapshot: &mut Snapshot) {
+    let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
+    let Ok(response) = timed(client.admin_in(2, 2, request)).await else { return };
+    for it in response.brokers.into_iter().filter(|it| it.is_fenced) {
+        let broker = Broker { rack: it.rack, ..Broker::default() };
+        snapshot.brokers.entry(it.broker_id).or_insert(broker);
+    }
+}
+
+/// Returns `None` if ACLs would deny the requests, because Apache Kafka has only DescribeLogDirs.
+async fn topic_sizes(
+    client: &Client,
+    metadata: &Metadata,
+    describes_cluster: bool,
+) -> Option<TopicSizes> {
+    if !describes_cluster && matches!(timed(client.extensions_level()).await, Ok(None)) {
+        return None;
+    }
+    Some(Box::pin(client.topic_sizes(metadata)).await)
 }
 
 /// Avoids an audited denial in a cluster that cannot have tenants.
@@ -198,19 +272,15 @@ async fn log_ranges(
     Ok((client.offsets(metadata, &times, Isolation::Uncommitted).await?, ends))
 }
 
-/// Returns `None` if ACLs deny the requests.
-async fn details(client: &Client, metadata: &Metadata, quorum: &Quorum) -> Option<ClusterDetails> {
-    let request = DescribeLogDirsRequest { topics: None };
-    let log_dirs = client.describe_log_dirs(metadata, &request).await;
-    let moves = match quorum {
-        // The request would block its connection, and fail the next probe of that broker.
-        Quorum::Missing(_) => Err("There is no active controller.".to_owned()),
-        _ => match timed(client.reassignments(None, TIMEOUT.as_millis() as i32)).await {
-            Err(error) if is_denied(&error) => return None,
-            result => result.map_err(|error| error_text(&error)),
-        },
-    };
-    Some(ClusterDetails { moves, log_dirs })
+/// Returns `None` if ACLs deny the request.
+async fn list_moves(client: &Client, quorum: &Quorum) -> Option<Reassignments> {
+    if matches!(quorum, Quorum::Missing(_)) {
+        return Some(Err("There is no active controller.".to_owned()));
+    }
+    match timed(client.reassignments(None, TIMEOUT.as_millis() as i32)).await {
+        Err(error) if is_denied(&error) => None,
+        result => Some(result.map_err(|error| error_text(&error))),
+    }
 }
 
 /// Formats `host:port`, with brackets around an IPv6 address.
@@ -233,7 +303,7 @@ fn from_metadata(response: &MetadataResponse) -> Snapshot {
         }
         let partitions = topic.partitions.iter().map(|it| {
             let leader = snapshot.brokers.contains_key(&it.leader_id).then_some(it.leader_id);
-            let (replicas, isr) = (it.replica_nodes.clone(), it.isr_nodes.clone());
+            let (replicas, isr) = (it.replica_nodes[..].into(), it.isr_nodes[..].into());
             (it.partition_index, Partition { leader, replicas, isr, ..Partition::default() })
         });
         let mut topic = Topic { is_internal: topic.is_internal, partitions: partitions.collect() };
@@ -244,7 +314,7 @@ fn from_metadata(response: &MetadataResponse) -> Snapshot {
 }
 
 fn add_health(snapshot: &mut Snapshot, health: &Health) {
-    snapshot.problems = health.problems();
+    snapshot.failed_probes = health.problems();
     for id in health.unreachable.keys() {
         let broker = snapshot.brokers.entry(*id).or_default();
         (broker.is_online, broker.address) = (false, None);
@@ -262,14 +332,31 @@ fn add_health(snapshot: &mut Snapshot, health: &Health) {
     }
 }
 
-fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse)]) {
+fn add_topic_sizes(snapshot: &mut Snapshot, sizes: Option<&TopicSizes>) {
+    let Some(sizes) = sizes else {
+        snapshot.gaps.insert(Section::Sizes, denial("Describe on the cluster"));
+        return;
+    };
+    for ((topic, index), found) in sizes.partitions() {
+        let Some(it) = snapshot.partition_mut(topic, *index) else { continue };
+        let (epoch, appended) = found.appended.unzip();
+        (it.size, it.appended, it.appended_epoch) = (found.size, appended, epoch.unwrap_or(0));
+    }
+    let unmeasured = snapshot.partitions().filter(|(_, _, it)| it.size.local_bytes.is_none());
+    if let Some(id) = unmeasured.filter_map(|(_, _, it)| it.leader).min() {
+        let cause = format!("Broker {id} did not report the sizes of some partitions.");
+        snapshot.gaps.insert(Section::Sizes, cause);
+    }
+}
+
+fn add_volumes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse)]) {
     for (id, response) in responses {
         for topic in response.results.iter().flat_map(|dir| &dir.topics) {
             for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
                 if let Some(it) = snapshot.partition_mut(&topic.name, replica.partition_index) {
-                    it.sizes.reserve_exact(1);
-                    it.sizes.push((*id, replica.partition_size));
-                    it.damage.extend(damage(*id, replica));
+                    let size = (*id, replica.partition_size);
+                    it.sizes = it.sizes.iter().copied().chain([size]).collect();
+                    it.damage = it.damage.iter().copied().chain(damage(*id, replica)).collect();
                 }
             }
         }
@@ -282,7 +369,7 @@ fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse
     let has_reported = |id: i32| responses.iter().any(|it| it.0 == id && !it.1.results.is_empty());
     if let Some(id) = snapshot.brokers.keys().find(|id| !has_reported(**id)) {
         let cause = format!("Broker {id} did not report its log directories.");
-        snapshot.gaps.insert(Section::Sizes, cause);
+        snapshot.gaps.insert(Section::Volumes, cause);
     }
 }
 
@@ -293,13 +380,13 @@ fn damage(broker: i32, replica: &DescribeLogDirsPartition) -> Option<ReplicaDama
     (is_damaged || repairs > 0).then_some(ReplicaDamage { broker, is_damaged, is_lost, repairs })
 }
 
-fn add_moves(snapshot: &mut Snapshot, topics: Vec<OngoingTopicReassignment>) {
+fn add_moves(snapshot: &mut Snapshot, topics: &[OngoingTopicReassignment]) {
     for topic in topics {
-        for moving in topic.partitions {
+        for moving in &topic.partitions {
             if let Some(partition) = snapshot.partition_mut(&topic.name, moving.partition_index) {
-                partition.replicas = moving.replicas;
-                partition.adding = moving.adding_replicas;
-                partition.removing = moving.removing_replicas;
+                partition.replicas = moving.replicas[..].into();
+                partition.adding = moving.adding_replicas[..].into();
+                partition.removing = moving.removing_replicas[..].into();
             }
         }
     }

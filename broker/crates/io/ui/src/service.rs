@@ -13,6 +13,7 @@ use warp::http::StatusCode;
 use crate::backend::{Action, Backend, Managed};
 use crate::message::{Request, Response, content, failure, wrong_method};
 use crate::monitor::Monitor;
+use crate::partitions::{self, Condition, Role, Selection};
 use crate::rates::Window;
 use crate::reader::Readers;
 use crate::routes::{self, Handler, ROUTES, Route};
@@ -45,6 +46,10 @@ struct Parameters {
     topic: Option<String>,
     user: Option<String>,
     all: bool,
+    condition: Option<Condition>,
+    broker: Option<i32>,
+    role: Role,
+    page: usize,
 }
 
 /// What the host offers.
@@ -55,6 +60,13 @@ pub(crate) struct Features<'a> {
     actions: &'a BTreeSet<Action>,
     managed: Option<&'a Managed>,
     registry: bool,
+}
+
+impl Parameters {
+    fn selection(&self) -> Selection<'_> {
+        let Self { condition, broker, role, page, .. } = *self;
+        Selection { topic: self.topic.as_deref(), condition, broker, role, page }
+    }
 }
 
 impl Ui {
@@ -139,8 +151,11 @@ impl Ui {
                 registry: backend.schemas.is_some(),
             }))),
             Handler::Cluster => self.summarize(|it| encode(&summary::cluster(it))),
+            Handler::SelectedPartitions => {
+                self.summarize(move |it| encode(&partitions::page(it, &query.selection())?))
+            }
             Handler::Partitions => {
-                self.summarize(move |it| encode(&summary::partitions(it, name)?))
+                self.summarize(move |it| encode(&partitions::of_topic(it, name)?))
             }
             Handler::Group => self.queue(json(group::detail(backend, readers, &query.group))),
             Handler::Offsets => self.queue(json(group::offsets(backend, &query.group))),

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::cluster::GroupLag;
+use barnabas_client::cluster::problems::{Diagnosis, Kind, Subject};
+use barnabas_client::cluster::{GroupLag, Size};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -23,7 +24,7 @@ pub struct Snapshot {
     pub name: String,
     /// The leader of the KRaft quorum.
     pub controller: Option<i32>,
-    /// Brokers by ID. A broker that appears only in replica lists is considered offline.
+    /// Brokers by ID. A broker that is fenced, or appears only in replica lists, is offline.
     pub brokers: BTreeMap<i32, Broker>,
     /// Topics by name.
     pub topics: BTreeMap<String, Topic>,
@@ -32,7 +33,11 @@ pub struct Snapshot {
     /// The KafkaCluster's `status`, if connected through Kubernetes.
     pub status: Option<Value>,
     /// Failed probes of brokers and the controller. If any, the metadata may be out of date.
-    pub problems: Vec<String>,
+    pub failed_probes: Vec<String>,
+    /// The problems that the user may see, and the checks that failed.
+    pub diagnosis: Diagnosis,
+    /// The checks that the user's ACLs do not allow.
+    pub hidden: Vec<Subject>,
     /// The sections that are missing or incomplete, each with its cause.
     pub gaps: BTreeMap<Section, String>,
     /// What the user may see of the cluster itself.
@@ -43,13 +48,13 @@ pub struct Snapshot {
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Scope {
-    /// Describe on the cluster: ACLs, replica moves, and the sizes of all topics.
+    /// Describe on the cluster: ACLs, replica moves and volumes.
     pub describes_cluster: bool,
     /// DescribeConfigs on the cluster: broker configs, links, backups and all tenants.
     pub describes_configs: bool,
     /// Whether the user may do anything to the cluster, and so presumably sees every topic.
     pub is_unrestricted: bool,
-    /// Whether the user sees a tenant, although it cannot describe the cluster.
+    /// Whether the user sees a tenant, although it lacks one of these permissions.
     pub has_tenant: bool,
 }
 
@@ -60,8 +65,10 @@ pub struct Scope {
 pub enum Section {
     /// Log start and end offsets.
     Offsets,
-    /// Replica and volume sizes.
+    /// The sizes of topics.
     Sizes,
+    /// The sizes of replicas and volumes.
+    Volumes,
     /// Groups and their offsets.
     Groups,
     /// Reassignments in progress.
@@ -95,29 +102,41 @@ pub struct Topic {
     pub partitions: Vec<(i32, Partition)>,
 }
 
-/// A partition.
+/// A partition. The lists are boxed, because the console keeps a snapshot for each user.
 #[derive(Clone, Debug, Default, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Placement"))]
 pub struct Partition {
     /// `None` if the partition is offline.
     pub leader: Option<i32>,
     /// All replicas, including those being added or removed.
-    pub replicas: Vec<i32>,
+    pub replicas: Box<[i32]>,
     /// The in-sync replicas.
-    pub isr: Vec<i32>,
+    pub isr: Box<[i32]>,
     /// Replicas that a reassignment is adding.
-    pub adding: Vec<i32>,
+    pub adding: Box<[i32]>,
     /// Replicas that a reassignment is removing.
-    pub removing: Vec<i32>,
+    pub removing: Box<[i32]>,
     /// The log start offset.
     pub start: Option<i64>,
     /// The high watermark.
     pub end: Option<i64>,
     /// The replicas that are damaged or were repaired.
-    pub damage: Vec<ReplicaDamage>,
+    pub damage: Box<[ReplicaDamage]>,
     /// Pairs of broker ID and replica size in bytes.
     #[serde(skip)]
-    pub sizes: Vec<(i32, i64)>,
+    pub sizes: Box<[(i32, i64)]>,
+    /// The size that the leader reports.
+    #[serde(skip)]
+    pub size: Size,
+    /// A count of appended bytes, comparable only within `appended_epoch`.
+    #[serde(skip)]
+    pub appended: Option<u64>,
+    /// The leader epoch of `appended`.
+    #[serde(skip)]
+    pub appended_epoch: i32,
+    /// A bit for each [`Kind`] of problem.
+    #[serde(skip)]
+    pub problems: u32,
 }
 
 /// The damage and the repairs of one replica.
@@ -184,10 +203,16 @@ impl Snapshot {
 impl Partition {
     fn retained_bytes(&self) -> usize {
         let ids = self.replicas.len() + self.isr.len() + self.adding.len() + self.removing.len();
-        let lists = ids * size_of::<i32>()
-            + size_of_val(self.sizes.as_slice())
-            + size_of_val(self.damage.as_slice());
+        let lists = ids * size_of::<i32>() + size_of_val(&*self.sizes) + size_of_val(&*self.damage);
         size_of::<(i32, Self)>() + lists + 3 * ALLOCATION_BYTES
+    }
+
+    pub(crate) fn add_problem(&mut self, kind: Kind) {
+        self.problems |= 1 << kind as u32;
+    }
+
+    pub(crate) fn has_problem(&self, kind: Kind) -> bool {
+        self.problems & (1 << kind as u32) != 0
     }
 
     pub(crate) fn size_on(&self, broker: i32) -> Option<i64> {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_client::cluster::problems::{Problem, Subject};
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::partitions::{Condition, Role};
 use crate::rates::Window;
 use crate::snapshot::{Broker, Group, Partition, Scope, Section, Snapshot, Topic};
-use crate::source::SourceError;
 
 /// Maximum number of topics, groups, moves and subjects in a response, each.
 pub(crate) const ROWS_MAX: usize = 20_000;
@@ -23,7 +24,13 @@ pub(crate) struct ClusterSummary<'a> {
     moves: Vec<MoveRow<'a>>,
     /// Covers all topics, even if their list is truncated.
     health: Health,
-    problems: &'a [String],
+    #[cfg_attr(test, ts(type = "Problem[]"))]
+    problems: &'a [Problem],
+    failed_probes: &'a [String],
+    /// The checks that failed, each with its cause.
+    unchecked: Vec<String>,
+    #[cfg_attr(test, ts(type = "string[]"))]
+    hidden: &'a [Subject],
     is_truncated: bool,
     #[cfg_attr(test, ts(type = "ClusterStatus | null"))]
     status: Option<&'a Value>,
@@ -36,8 +43,8 @@ pub(crate) struct ClusterSummary<'a> {
 struct Health {
     partitions: usize,
     offline: usize,
+    under_min_isr: usize,
     under_replicated: usize,
-    /// The partitions with a damaged replica, and those of them with lost records.
     damaged: usize,
     lost: usize,
     /// Whether a probe failed, so that the counts may be too low.
@@ -77,6 +84,8 @@ struct TopicRow<'a> {
     replication_factor: Option<usize>,
     records: Option<i64>,
     bytes: Option<i64>,
+    local_bytes: Option<i64>,
+    remote_bytes: Option<i64>,
     record_rate: Option<f64>,
     byte_rate: Option<f64>,
 }
@@ -107,16 +116,6 @@ struct MoveRow<'a> {
     bytes_copied: Option<i64>,
 }
 
-#[derive(Serialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Partition"))]
-pub(crate) struct PartitionRow<'a> {
-    index: i32,
-    #[serde(flatten)]
-    partition: &'a Partition,
-    bytes: Option<i64>,
-    record_rate: Option<f64>,
-}
-
 pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
     let snapshot = window.current.as_ref();
     let Snapshot { topics, groups, .. } = snapshot;
@@ -129,7 +128,10 @@ pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
         groups: groups.iter().take(ROWS_MAX).map(|(name, it)| group(window, name, it)).collect(),
         moves: moves.by_ref().take(ROWS_MAX).collect(),
         health: health(snapshot, snapshot.partitions().map(|(_, _, partition)| partition)),
-        problems: &snapshot.problems,
+        problems: &snapshot.diagnosis.problems,
+        failed_probes: &snapshot.failed_probes,
+        unchecked: snapshot.diagnosis.unchecked.iter().map(ToString::to_string).collect(),
+        hidden: &snapshot.hidden,
         is_truncated: topics.len().max(groups.len()) > ROWS_MAX || moves.next().is_some(),
         status: snapshot.status.as_ref(),
         gaps: &snapshot.gaps,
@@ -137,26 +139,15 @@ pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
     }
 }
 
-pub(crate) fn partitions<'a>(
-    window: &'a Window,
-    name: &str,
-) -> Result<Vec<PartitionRow<'a>>, SourceError> {
-    let topic = window.current.topics.get(name).ok_or_else(|| SourceError::not_found("Topic"))?;
-    let rows = topic.partitions.iter().map(|(index, partition)| {
-        let record_rate = window.record_rate(name, *index, partition);
-        PartitionRow { index: *index, partition, bytes: partition.bytes(), record_rate }
-    });
-    Ok(rows.collect())
-}
-
 fn health<'a>(snapshot: &Snapshot, partitions: impl Iterator<Item = &'a Partition>) -> Health {
-    let mut health = Health { is_stale: !snapshot.problems.is_empty(), ..Health::default() };
+    let mut health = Health { is_stale: !snapshot.failed_probes.is_empty(), ..Health::default() };
     for it in partitions {
         health.partitions += 1;
-        health.offline += usize::from(it.leader.is_none());
-        health.under_replicated += usize::from(it.isr.len() < it.replication_factor());
-        health.damaged += usize::from(it.damage.iter().any(|it| it.is_damaged));
-        health.lost += usize::from(it.damage.iter().any(|it| it.is_lost));
+        health.offline += usize::from(Condition::Offline.holds(it));
+        health.under_min_isr += usize::from(Condition::UnderMinIsr.holds(it));
+        health.under_replicated += usize::from(Condition::UnderReplicated.holds(it));
+        health.damaged += usize::from(Condition::Damaged.holds(it));
+        health.lost += usize::from(Condition::Lost.holds(it));
     }
     health
 }
@@ -167,22 +158,22 @@ fn brokers(window: &Window) -> Vec<BrokerRow<'_>> {
         for &id in &partition.replicas {
             let load = loads.entry(id).or_default();
             load.replicas += 1;
-            load.out_of_sync += usize::from(partition.is_lagging(id));
+            load.out_of_sync += usize::from(Role::OutOfSync.holds(id, partition));
+            load.damaged += usize::from(Role::Damaged.holds(id, partition));
             if let Some(damage) = partition.damage.iter().find(|it| it.broker == id) {
-                load.damaged += usize::from(damage.is_damaged);
                 load.repairs += u64::from(damage.repairs);
             }
             if let Some(bytes) = partition.size_on(id) {
                 load.bytes = Some(bytes.saturating_add(load.bytes.unwrap_or(0)));
             }
-            if partition.leader == Some(id) {
+            if Role::Leader.holds(id, partition) {
                 load.leaders += 1;
                 load.record_rate =
                     total_rate([load.record_rate, window.record_rate(topic, index, partition)]);
             }
         }
     }
-    let has_sizes = !window.current.gaps.contains_key(&Section::Sizes);
+    let has_sizes = !window.current.gaps.contains_key(&Section::Volumes);
     let rows = window.current.brokers.iter().map(|(&id, broker)| {
         let mut load = loads.remove(&id).unwrap_or_default();
         if load.leaders == 0 {
@@ -205,7 +196,9 @@ fn topic<'a>(window: &Window, name: &'a str, topic: &Topic) -> TopicRow<'a> {
         health: health(&window.current, partitions()),
         replication_factor: partitions().map(Partition::replication_factor).min(),
         records: total(partitions().map(Partition::records)),
-        bytes: total(partitions().map(Partition::bytes)),
+        bytes: total(partitions().map(|it| it.size.bytes.map(u64::cast_signed))),
+        local_bytes: total(partitions().map(|it| it.size.local_bytes.map(u64::cast_signed))),
+        remote_bytes: total(partitions().map(|it| it.size.remote_bytes.map(u64::cast_signed))),
         record_rate: total_rate(indexed().map(|(index, it)| window.record_rate(name, *index, it))),
         byte_rate: total_rate(indexed().map(|(index, it)| window.byte_rate(name, *index, it))),
     }

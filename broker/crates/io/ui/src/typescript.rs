@@ -10,7 +10,7 @@ use crate::actions::{dead_letter, offsets, record, topic};
 use crate::routes::{Handler, ROUTES};
 use crate::views::listing::Listing;
 use crate::views::{acls, backups, configs, connections, group, links, tenants, topic_access};
-use crate::{scan, schemas, service, summary, view};
+use crate::{partitions, scan, schemas, service, summary, view};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/web/responses.d.ts");
 
@@ -41,11 +41,12 @@ impl Declarations {
             Handler::Routes | Handler::Connect => return None,
             Handler::Features => self.route::<(), service::Features<'_>>(),
             Handler::Cluster => self.route::<(), summary::ClusterSummary<'_>>(),
+            Handler::SelectedPartitions => self.route::<(), partitions::Page<'_>>(),
             Handler::BrokerConfigs | Handler::TopicConfigs => {
                 self.route::<(), Vec<configs::Config>>()
             }
             Handler::TopicAccess => self.route::<(), Listing<topic_access::TopicAccess>>(),
-            Handler::Partitions => self.route::<(), Vec<summary::PartitionRow<'_>>>(),
+            Handler::Partitions => self.route::<(), Vec<partitions::PartitionRow<'_>>>(),
             Handler::Records => self.route::<(), scan::NewestRecords>(),
             Handler::Record => self.route::<(), view::RecordView>(),
             Handler::Scan => self.route::<scan::ScanRequest, scan::Slice>(),

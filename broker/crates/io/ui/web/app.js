@@ -15,14 +15,14 @@ import { forgetWrites } from "./submit.js";
 import { aclsView } from "./views/acls.js";
 import { createTopicView, resetView } from "./views/actions.js";
 import { backupsView } from "./views/backups.js";
-import { brokersView } from "./views/brokers.js";
-import { brokerConfigsView } from "./views/configs.js";
+import { brokerView, brokersView } from "./views/brokers.js";
 import { connectView, inKubernetes } from "./views/connect.js";
 import { connectionsView } from "./views/connections.js";
 import { groupView, groupsView } from "./views/groups.js";
 import { linksView } from "./views/links.js";
 import { operationsView } from "./views/operations.js";
 import { overview } from "./views/overview.js";
+import { partitionsView } from "./views/partitions.js";
 import { recordView } from "./views/record.js";
 import { offersSchemas, schemasView, subjectView } from "./views/schemas.js";
 import { tenantsView } from "./views/tenants.js";
@@ -60,7 +60,8 @@ let wake = () => {};
 function view(data, [section, name, tab]) {
   switch (section) {
     case "overview": return overview(data);
-    case "brokers": return name ? brokerConfigsView(name) : brokersView(data);
+    case "brokers": return name ? brokerView(data, name) : brokersView(data);
+    case "partitions": return partitionsView(data);
     case "create-topic": return createTopicView();
     case "topics":
       if (tab === "record") return recordView(name);
@@ -73,7 +74,7 @@ function view(data, [section, name, tab]) {
     case "connect": return connectView(data, name, tab);
     case "operations": return operationsView(data);
     case "acls": return aclsView(data);
-    case "tenants": return tenantsView(name);
+    case "tenants": return tenantsView(data, name);
     case "links": return linksView(name);
     case "backups": return backupsView();
     default: return heading("Page not found");
@@ -89,7 +90,7 @@ function render() {
   update(byId("alert"), [
     sessionNotice(),
     !isSignedOut() && failureNotice(),
-    cluster?.problems.some((it) => it.startsWith("no active controller")) &&
+    cluster?.failed_probes.some((it) => it.startsWith("no active controller")) &&
       notice("bad", "The cluster has no quorum.", NO_QUORUM),
   ]);
   update(byId("view"), isSignedOut() ? signInView() : page());
@@ -142,7 +143,7 @@ function navigation() {
     backups: describes_configs,
   };
   const shown = SECTIONS.filter(([name]) => !(name in usable) || usable[name]);
-  const current = route()[0] === "create-topic" ? "topics" : route()[0];
+  const current = ["create-topic", "partitions"].includes(route()[0]) ? "topics" : route()[0];
   return shown.map(([name, label]) =>
     el("a", [icon(name), label, counts[name] ? el("small", compact(counts[name])) : null], {
       key: name,

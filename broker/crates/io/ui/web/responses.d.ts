@@ -3,6 +3,7 @@
 interface Routes {
   "features": { body: null; response: Features };
   "cluster": { body: null; response: Cluster };
+  "partitions": { body: null; response: PartitionPage };
   "brokers/{broker}/configs": { body: null; response: Array<EffectiveConfig> };
   "topics/{topic}/partitions": { body: null; response: Array<Partition> };
   "topics/{topic}/configs": { body: null; response: Array<EffectiveConfig> };
@@ -37,9 +38,11 @@ type BrokerBackups = { broker: number, status?: BackupStatus | null, error?: str
 
 type Change = { topic: string, partition: number, before: number | null, after: number, };
 
-type Cluster = { name: string, controller: number | null, brokers: Array<Broker>, topics: Array<Topic>, groups: Array<Group>, moves: Array<Move>, health: Health, problems: Array<string>, is_truncated: boolean, status: ClusterStatus | null, gaps: { [key in Section]?: string }, scope: Scope, };
+type Cluster = { name: string, controller: number | null, brokers: Array<Broker>, topics: Array<Topic>, groups: Array<Group>, moves: Array<Move>, health: Health, problems: Problem[], failed_probes: Array<string>, unchecked: Array<string>, hidden: string[], is_truncated: boolean, status: ClusterStatus | null, gaps: { [key in Section]?: string }, scope: Scope, };
 
 type ClusterLink = { name: string, state: string, source: string, is_known: boolean, topic_count: number, partition_count: number, lag_records: number | null, lag_ms: number | null, late_records: number, missing_records: number | null, problems: Array<LinkProblem>, blockers: Array<LinkProblem>, topics: Listing<[string, boolean, number | null, number | null]>, };
+
+type Condition = "offline" | "under_min_isr" | "lost" | "damaged" | "under_replicated";
 
 type Connection = { user: string, client_id: string, software: string, address: string, broker: number, listener: string, mechanism: string, credential: string | { certificate: { expiresMs: number } }, age_seconds: number, idle_seconds: number, bytes_in: number, bytes_out: number, };
 
@@ -57,7 +60,7 @@ type Group = { name: string, state: string, members: number | null, topics: Arra
 
 type GroupDetail = { kind: string, state: string, lag: number | null, lag_seconds: number | null, is_lag_partial: boolean, is_age_partial: boolean, warnings: Array<string>, members: Array<Member>, partitions: Listing<Offset>, };
 
-type Health = { partitions: number, offline: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
+type Health = { partitions: number, offline: number, under_min_isr: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
 
 type InitialTopic = { id: string, last_partition: number, };
 
@@ -83,7 +86,9 @@ type Part = { schema_id?: number | string, format?: string, error?: string | nul
 
 type PartInput = { text: string, subject: string | null, message: string | null, };
 
-type Partition = { index: number, bytes: number | null, record_rate: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, damage: Array<ReplicaDamage>, };
+type Partition = { topic: string, index: number, condition: Condition | null, bytes: number | null, local_bytes: number | null, remote_bytes: number | null, record_rate: number | null, leader: number | null, replicas: Array<number>, isr: Array<number>, adding: Array<number>, removing: Array<number>, start: number | null, end: number | null, damage: Array<ReplicaDamage>, };
+
+type PartitionPage = { rows: Array<Partition>, page: number, total: number, };
 
 type Produce = { topic: string, partition: number | null, key: PartInput | null, value: PartInput | null, headers: Array<[string, string | null]>, };
 
@@ -111,7 +116,7 @@ type ScanRequest = { start: Start, backward: boolean, stop: number | null, parti
 
 type Scope = { describes_cluster: boolean, describes_configs: boolean, is_unrestricted: boolean, has_tenant: boolean, };
 
-type Section = "offsets" | "sizes" | "groups" | "moves" | "status" | "quorum";
+type Section = "offsets" | "sizes" | "volumes" | "groups" | "moves" | "status" | "quorum";
 
 type Skipped = { partition: number, offsets: { start: number, end: number, }, reason: string, };
 
@@ -125,9 +130,9 @@ type SubjectList = { subjects: Array<SubjectSummary>, left_out: number, };
 
 type SubjectSummary = { name: string, latest: VersionSummary | null, };
 
-type Tenant = { name: string, usage: Array<Usage>, };
+type Tenant = { name: string, topic_prefixes: Array<string>, usage: Array<Usage>, };
 
-type Topic = { name: string, is_internal: boolean, replication_factor: number | null, records: number | null, bytes: number | null, record_rate: number | null, byte_rate: number | null, partitions: number, offline: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
+type Topic = { name: string, is_internal: boolean, replication_factor: number | null, records: number | null, bytes: number | null, local_bytes: number | null, remote_bytes: number | null, record_rate: number | null, byte_rate: number | null, partitions: number, offline: number, under_min_isr: number, under_replicated: number, damaged: number, lost: number, is_stale?: boolean, };
 
 type TopicAccess = { principal: string, host: string, read: boolean | null, write: boolean | null, };
 

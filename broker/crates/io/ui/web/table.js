@@ -62,7 +62,7 @@ export function table(label, rows, columns, { filterBy, controls, ifEmpty, expan
     page.length
       ? el("div.scroll", grid, { role: "group", "aria-label": label, tabindex: 0 })
       : empty(needle ? `No ${label} match the filter.` : ifEmpty ?? `No ${label}.`),
-    matches.length > page.length && pager(matches.length, state),
+    !expansion && pager(matches.length, state.page, (next) => change(state, "page", next + 1)),
   ];
 }
 
@@ -151,13 +151,19 @@ function cell(column, row, isHeader) {
   });
 }
 
-/** @param {number} total @param {State} state */
-function pager(total, state) {
-  const first = state.page * PAGE_ROWS;
+/**
+ * Shows nothing for a single page.
+ * @param {number} total
+ * @param {number} page From 0.
+ * @param {(page: number) => void} open
+ */
+export function pager(total, page, open) {
+  if (total <= PAGE_ROWS) return null;
+  const first = page * PAGE_ROWS;
   const last = Math.min(first + PAGE_ROWS, total);
   /** @param {string} label @param {number} step @param {boolean} isDisabled */
-  const turn = (label, step, isDisabled) => button(
-    label, () => change(state, "page", state.page + 1 + step), { "aria-disabled": isDisabled });
+  const turn = (label, step, isDisabled) =>
+    button(label, () => open(page + step), { "aria-disabled": isDisabled });
   const range = `${integer(first + 1)}–${integer(last)} of ${integer(total)}`;
   return el("div.row.spread", [
     el("span.muted", range, { role: "status" }),

@@ -51,12 +51,25 @@ interface Connector {
   config_errors: { field: string; message: string }[];
 }
 
+/** See `Problem` in client/src/cluster/problems/problem.rs. */
+interface Problem {
+  kind: string;
+  severity: "outage" | "degraded" | "warning";
+  brokers: number[];
+  topics: string[];
+  tenants: string[];
+  partitions: number;
+  summary: string;
+  nextStep: string;
+}
+
 interface Generation { generation: number; startedMs: number }
 
 /** The displayed fields of a broker's report. */
 interface BackupStatus {
   enabled: boolean;
-  lastComplete: Generation & { logBytes: number; hasCredentials: boolean } | null;
+  lastComplete:
+    Generation & { completedMs: number; logBytes: number; hasCredentials: boolean } | null;
   lastPartial: Generation & { staleCount: number; stalePartitions: string[] } | null;
   lastVerified: { verifiedMs: number } | null;
   running: Generation & { phase: string } | null;

@@ -1,7 +1,6 @@
 // Small components that the views share.
 
 import { el } from "./dom.js";
-import { count } from "./format.js";
 
 /** @import { Loaded, RequestError } from "./api.js" */
 
@@ -28,6 +27,7 @@ const ICONS = {
 const GAP_TITLES = {
   offsets: "Some offsets are missing, so rates and lag are incomplete.",
   sizes: "Sizes are missing.",
+  volumes: "The sizes of replicas and volumes are missing.",
   groups: "Consumer group data is incomplete.",
   moves: "Replica moves are unavailable.",
   status: "The KafkaCluster status is unavailable.",
@@ -88,13 +88,13 @@ export const buttonLink = (label, url) => el("a.button", label, { href: url });
 /** @param {string} message */
 export const empty = (message) => el("p.empty", message);
 
-/** @param {string[][]} items Each has a label, a value and an optional caption. */
+/** @param {Content[][]} items Each has a label, a value and an optional caption. */
 export const stats = (items) => el("dl.stats", items.map(term));
 
-/** @param {string[][]} items Each has a label and a value. */
+/** @param {Content[][]} items Each has a label and a value. */
 export const facts = (items) => el("dl.facts", items.map(term));
 
-/** @param {string[]} item */
+/** @param {Content[]} item */
 const term = ([label, ...values]) => el("div", [el("dt", label), values.map((it) => el("dd", it))]);
 
 /** Decorative: callers also show the value as text. @param {number} fraction @param {Tone} tone */
@@ -102,16 +102,6 @@ export function bar(fraction, tone) {
   const width = `${(100 * Math.min(Math.max(fraction || 0, 0), 1)).toFixed(1)}%`;
   const fill = el("rect", null, { width, height: "100%", rx: 3 });
   return el(`svg.bar.${tone}`, fill, { "aria-hidden": "true" });
-}
-
-/** @param {Health} health */
-export function healthBadge({ offline, under_replicated, damaged, lost, is_stale }) {
-  if (offline) return badge("bad", count(offline, "offline partition"));
-  if (lost) return badge("bad", `${count(lost, "partition")} with lost records`);
-  if (damaged) return badge("warning", count(damaged, "damaged partition"));
-  if (is_stale && !under_replicated) return badge("neutral", "Unknown");
-  if (!under_replicated) return badge("good", "Healthy");
-  return badge("warning", count(under_replicated, "under-replicated partition"));
 }
 
 /** Explains missing data. @param {Cluster} cluster @param {Section[]} sections */

@@ -1,8 +1,11 @@
 //! Tests from snapshots to the JSON that the page receives.
 
+use barnabas_client::cluster::Size;
+use barnabas_client::cluster::problems::Kind;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::partitions::{self, Condition, Role, Selection};
 use crate::snapshot::{Group, Partition, ReplicaDamage, Topic};
 use crate::summary;
 
@@ -15,11 +18,11 @@ async fn show(monitor: &Monitor, snapshot: &Snapshot) -> Value {
 fn cluster(start: i64, end: i64) -> Snapshot {
     let partition = Partition {
         leader: Some(1),
-        replicas: vec![1, 2],
-        isr: vec![1, 2],
+        replicas: [1, 2].into(),
+        isr: [1, 2].into(),
         start: Some(start),
         end: Some(end),
-        sizes: vec![(1, 10 * (end - start))],
+        sizes: [(1, 10 * (end - start))].into(),
         ..Partition::default()
     };
     let broker = Broker {
@@ -67,6 +70,55 @@ async fn rates_survive_retention_and_recreation() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn shows_sizes_and_appended_bytes_of_one_leader_epoch() {
+    let tiered = |epoch: i32, appended: u64| {
+        let mut snapshot = cluster(0, 10);
+        let it = snapshot.partition_mut("t", 0).unwrap();
+        it.size = Size { bytes: Some(900), local_bytes: Some(100), remote_bytes: Some(850) };
+        (it.appended, it.appended_epoch) = (Some(appended), epoch);
+        snapshot
+    };
+    let topic = &poll(2, &[tiered(1, 0), tiered(1, 600)]).await["topics"][0];
+    assert_eq!([&topic["bytes"], &topic["local_bytes"], &topic["remote_bytes"]], [900, 100, 850]);
+    assert_eq!(topic["byte_rate"], 300.0);
+    let shown = poll(2, &[tiered(1, 0), tiered(2, 600)]).await;
+    assert_eq!(shown["topics"][0]["byte_rate"], Value::Null);
+}
+
+#[tokio::test(start_paused = true)]
+async fn counts_equal_their_lists_with_internal_topics_and_offline_broker() {
+    let mut snapshot = cluster(0, 10);
+    snapshot.brokers.remove(&2);
+    let mut behind = snapshot.partition_mut("t", 0).unwrap().clone();
+    behind.isr = [1].into();
+    behind.add_problem(Kind::PartitionsUnderReplicated);
+    behind.add_problem(Kind::PartitionsUnderMinIsr);
+    let all = (0..60).map(|index| (index, behind.clone())).collect();
+    snapshot.topics.insert("_i".into(), Topic { is_internal: true, partitions: all });
+    let window = Monitor::default().cached_or(async { Ok(snapshot) }).await.unwrap();
+    let shown = json!(summary::cluster(&window));
+    let list = |selection: Selection<'_>| json!(partitions::page(&window, &selection).unwrap());
+    let on = |broker, role| Selection { broker: Some(broker), role, ..Selection::default() };
+    let condition = Some(Condition::UnderMinIsr);
+    for (path, selection, count) in [
+        ("/health/partitions", Selection::default(), 61),
+        ("/health/under_min_isr", Selection { condition, ..Selection::default() }, 60),
+        ("/topics/1/partitions", Selection { topic: Some("t"), ..Selection::default() }, 1),
+        ("/brokers/1/replicas", on(2, Role::Replica), 61),
+        ("/brokers/1/leaders", on(2, Role::Leader), 0),
+        ("/brokers/1/out_of_sync", on(2, Role::OutOfSync), 60),
+    ] {
+        assert_eq!([shown.pointer(path).unwrap(), &list(selection)["total"]], [count; 2], "{path}");
+    }
+    let last = list(Selection { page: usize::MAX, ..Selection::default() });
+    assert_eq!(last["rows"].as_array().unwrap().len(), 11);
+    assert_eq!(last["rows"][0]["index"], 50);
+    assert_eq!(last["rows"][0]["condition"], "under_min_isr");
+    let absent = Selection { topic: Some("u"), ..Selection::default() };
+    assert!(partitions::page(&window, &absent).is_err());
+}
+
+#[tokio::test(start_paused = true)]
 async fn reuses_fresh_snapshots_and_ignores_stale_ones() {
     let snapshots = [cluster(0, 10), cluster(0, 20)];
     assert_eq!(poll(1, &snapshots).await["topics"][0]["records"], 10);
@@ -78,12 +130,16 @@ async fn offline_broker_keeps_rack_and_unknown_values_are_null() {
     let mut degraded = cluster(0, 10);
     degraded.brokers.remove(&1);
     let partition = degraded.partition_mut("t", 0).unwrap();
-    *partition = Partition { replicas: vec![1, 2], isr: vec![1], ..Partition::default() };
+    *partition = Partition { replicas: [1, 2].into(), isr: [1].into(), ..Partition::default() };
+    partition.add_problem(Kind::PartitionsOffline);
+    partition.add_problem(Kind::PartitionsUnderReplicated);
     let shown = poll(2, &[cluster(0, 10), degraded]).await;
     assert_eq!(shown["brokers"][0]["rack"], "a");
     assert_eq!(shown["brokers"][0]["is_online"], false);
-    let health =
-        json!({"partitions": 1, "offline": 1, "under_replicated": 1, "damaged": 0, "lost": 0});
+    let health = json!({
+        "partitions": 1, "offline": 1, "under_min_isr": 0, "under_replicated": 1, "damaged": 0,
+        "lost": 0,
+    });
     assert_eq!(shown["health"], health);
     for path in ["/brokers/0/address", "/topics/0/bytes", "/topics/0/records", "/groups/0/lag"] {
         assert_eq!(shown.pointer(path), Some(&Value::Null), "{path}");
@@ -94,11 +150,13 @@ async fn offline_broker_keeps_rack_and_unknown_values_are_null() {
 async fn counts_damage_by_topic_and_broker() {
     let mut damaged = cluster(0, 10);
     let damage = ReplicaDamage { broker: 1, is_damaged: true, is_lost: true, repairs: 2 };
-    damaged.partition_mut("t", 0).unwrap().damage.push(damage);
+    let partition = damaged.partition_mut("t", 0).unwrap();
+    partition.damage = [damage].into();
+    partition.add_problem(Kind::RecordsLost);
     let shown = poll(2, &[damaged]).await;
     for (path, count) in [
         ("/health/lost", 1),
-        ("/topics/0/damaged", 1),
+        ("/topics/0/lost", 1),
         ("/brokers/0/damaged", 1),
         ("/brokers/0/repairs", 2),
     ] {
@@ -107,15 +165,14 @@ async fn counts_damage_by_topic_and_broker() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn move_shows_progress_and_is_not_under_replicated() {
+async fn move_shows_progress_and_is_not_out_of_sync() {
     let mut moving = cluster(0, 100);
     let partition = moving.partition_mut("t", 0).unwrap();
-    (partition.isr, partition.adding, partition.removing) = (vec![1], vec![2], vec![1]);
-    partition.sizes.push((2, 250));
+    (partition.isr, partition.adding, partition.removing) = ([1].into(), [2].into(), [1].into());
+    partition.sizes = [(1, 1000), (2, 250)].into();
     let shown = poll(2, &[moving]).await;
     assert_eq!(shown["moves"][0]["bytes"], 1000);
     assert_eq!(shown["moves"][0]["bytes_copied"], 250);
-    assert_eq!(shown["health"]["under_replicated"], 0);
     assert_eq!(shown["brokers"][1]["out_of_sync"], 0);
 }
 
@@ -158,9 +215,9 @@ async fn offline_partition_does_not_hide_lag_of_others() {
 
 #[tokio::test(start_paused = true)]
 async fn failed_probe_marks_health_as_stale() {
-    let frozen = Snapshot { problems: vec!["no active controller".into()], ..cluster(0, 10) };
+    let frozen = Snapshot { failed_probes: vec!["no active controller".into()], ..cluster(0, 10) };
     let shown = poll(2, &[frozen]).await;
-    assert_eq!(shown["problems"], json!(["no active controller"]));
+    assert_eq!(shown["failed_probes"], json!(["no active controller"]));
     for path in ["/health/is_stale", "/topics/0/is_stale"] {
         assert_eq!(shown.pointer(path), Some(&json!(true)), "{path}");
     }

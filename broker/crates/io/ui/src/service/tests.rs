@@ -89,6 +89,8 @@ async fn rejects_invalid_targets() {
         ("/api/brokers/x/configs", 404),
         ("/api/topics/a/record?partition=0", 400),
         ("/api/subject?version=x", 400),
+        ("/api/partitions?condition=x", 400),
+        ("/api/partitions?page=-1", 400),
     ] {
         assert_eq!(status(&[], "GET", target).await, expected, "{target}");
     }
@@ -97,6 +99,7 @@ async fn rejects_invalid_targets() {
 #[tokio::test(start_paused = true)]
 async fn reports_outages_instead_of_empty_views() {
     for view in [
+        "partitions?condition=under_min_isr&broker=1&role=out_of_sync&page=2",
         "acls",
         "connections",
         "tenants",

@@ -1,8 +1,9 @@
 //! Tenants' usage against their limits. Brokers show a member only its own tenant.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_client::cluster::Client;
+use barnabas_client::cluster::{Client, ClientError};
 use barnabas_metadata::usage::{TenantUsage, Usage};
 use serde::Serialize;
 
@@ -17,6 +18,7 @@ const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 #[cfg_attr(test, derive(ts_rs::TS), ts(rename = "Tenant"))]
 pub(crate) struct TenantRow {
     name: String,
+    topic_prefixes: Vec<String>,
     usage: Vec<UsageRow>,
 }
 
@@ -33,13 +35,20 @@ struct UsageRow {
 }
 
 pub(crate) async fn list(client: &Client) -> Result<Listing<TenantRow>, SourceError> {
-    match timed(client.tenant_usage(None, BROKER_TIMEOUT)).await {
-        Ok((tenants, _)) => Ok(Listing::new(tenants.iter().map(row))),
+    match timed(rows(client)).await {
+        Ok(rows) => Ok(Listing::new(rows.into_iter())),
         Err(error) => Listing::failed(&error, DESCRIBE_CONFIGS),
     }
 }
 
-fn row(tenant: &TenantUsage) -> TenantRow {
+async fn rows(client: &Client) -> Result<Vec<TenantRow>, ClientError> {
+    let (tenants, _) = client.tenant_usage(None, BROKER_TIMEOUT).await?;
+    let definitions = client.tenants().await?.into_iter();
+    let mut prefixes: BTreeMap<_, _> = definitions.map(|it| (it.name, it.topic_prefixes)).collect();
+    Ok(tenants.iter().map(|it| row(it, prefixes.remove(&*it.name).unwrap_or_default())).collect())
+}
+
+fn row(tenant: &TenantUsage, topic_prefixes: Vec<String>) -> TenantRow {
     let usage = Usage::of(tenant).into_iter().map(|it| UsageRow {
         resource: it.resource,
         used: it.used,
@@ -47,5 +56,5 @@ fn row(tenant: &TenantUsage) -> TenantRow {
         status: it.status(),
         rejected_seconds_ago: it.rejected_seconds_ago,
     });
-    TenantRow { name: tenant.name.to_string(), usage: usage.collect() }
+    TenantRow { name: tenant.name.to_string(), topic_prefixes, usage: usage.collect() }
 }

@@ -13,6 +13,7 @@ import { CLI, cliFor, start, startCluster, startUi, stopAll } from "./processes.
 const { brokers, bootstrap, alice } = await startCluster();
 const cli = cliFor(bootstrap);
 cli("topic create orders payments -p 6 -r 3");
+cli("topic create strict -p 2 -r 3 --set min.insync.replicas=3");
 cli("produce payments", "confidential");
 createMarkup(cli);
 const { child: ui, match: url } = await startUi("-b", bootstrap);
@@ -85,7 +86,8 @@ test("explains what ACLs deny", async () => {
   cli("acl create alice --on topic:payments --operation describe");
   await withPage((await startUi("--properties", alice)).match, async (page) => {
     await see(page, ".notice", "Describe on the cluster");
-    await see(page, "tr", "payments");
+    await see(page, ".badge", "No problems visible to you");
+    await see(page, "tr", /payments.*\d B/);
     assert.doesNotMatch(await page.innerText("main"), /markup|billing/);
     await audit(page, "denied");
     await follow(page, "orders");
@@ -136,7 +138,26 @@ test("survives the loss of the bootstrap broker", () => withPage(url, async (pag
   await see(page, ".stats", "3 / 3");
   brokers[0].kill("SIGKILL");
   await see(page, ".rack", /zone-a.*Broker 1.*Offline/);
+  await see(page, ".notice", /Partitions are under-replicated.*Next step/);
   await audit(page, "degraded");
+  const problem = page.locator(".notice", { hasText: "are under-replicated" });
+  const all = problem.getByRole("link").first();
+  const total = await all.innerText();
+  await all.click();
+  await see(page, ".card", `${total}, including`);
+  await audit(page, "partitions");
+  await follow(page, "Overview");
+  await see(page, ".badge", "Unhealthy");
+  await see(page, ".notice", /below min\.insync\.replicas reject writes.*strict-0/);
+  await visit(page, "#/partitions?condition=under_min_isr");
+  await see(page, "tr", /strict1below min\.insync\.replicas/);
+  await visit(page, "#/brokers/1");
+  await see(page, ".badge", "Offline");
+  await see(page, "tr", "1 out of sync");
+  await audit(page, "broker-offline");
+  await visit(page, "#/topics");
+  await page.locator("tr", { hasText: "orders" }).getByText("6 under-replicated").click();
+  await see(page, ".card", "6 partitions");
   await visit(page, "#/topics/orders/partitions");
   await see(page, ".badge", "6 under-replicated");
   await see(page, "td", "1 out of sync");

@@ -35,6 +35,7 @@ const generations = ({ lastComplete, lastPartial, lastVerified, running, waiting
   card("Latest complete backup", lastComplete ? facts([
     ["Generation", String(lastComplete.generation)],
     ["Recovery point", dateTime(lastComplete.startedMs)],
+    ["Completed", dateTime(lastComplete.completedMs)],
     ["Age", duration(Math.max(0, Date.now() - lastComplete.startedMs) / 1000)],
     ["Size", bytes(lastComplete.logBytes)],
     ["Credentials", lastComplete.hasCredentials ? "Included" : "Not included"],

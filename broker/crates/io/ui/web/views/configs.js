@@ -2,7 +2,7 @@
 
 import { el } from "../dom.js";
 import { table } from "../table.js";
-import { card, chip, heading, text, whenLoaded } from "../widgets.js";
+import { chip, text, whenLoaded } from "../widgets.js";
 import { slowDetail } from "./listing.js";
 
 /** @type {Record<string, string>} In order of precedence. */
@@ -20,10 +20,8 @@ export const topicConfigs = (topic) =>
   configTable(slowDetail("topics/{topic}/configs", { topic, all: "true" }));
 
 /** @param {string} id */
-export const brokerConfigsView = (id) => [
-  heading(`Broker ${id}`),
-  card("Effective configs", configTable(slowDetail("brokers/{broker}/configs", { broker: id }))),
-];
+export const brokerConfigs = (id) =>
+  configTable(slowDetail("brokers/{broker}/configs", { broker: id }));
 
 /** @param {import("../api.js").Loaded<EffectiveConfig[]>} loaded */
 function configTable(loaded) {

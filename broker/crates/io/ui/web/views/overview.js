@@ -5,12 +5,12 @@ import { el } from "../dom.js";
 import { byteRate, bytes, compact, count, integer, sum } from "../format.js";
 import { series, totals } from "../history.js";
 import { table } from "../table.js";
-import {
-  badge, card, gaps, heading, healthBadge, href, notice, scopeNote, stats, text,
-} from "../widgets.js";
+import { card, gaps, heading, href, scopeNote, stats } from "../widgets.js";
 import { racks } from "./brokers.js";
 import { GROUP_COLUMNS } from "./groups.js";
 import { activity } from "./operations.js";
+import { partitionsLink } from "./partitions.js";
+import { findings, verdict } from "./problems.js";
 import { NO_TOPICS, TOPIC_COLUMNS } from "./topics.js";
 
 const TOP_ROWS = 5;
@@ -21,21 +21,24 @@ export function overview(cluster) {
   const { topics, ...total } = totals(cluster);
   const online = brokers.filter((broker) => broker.is_online).length;
   const offline = brokers.length - online;
-  const partitions = sum(topics.map((topic) => topic.partitions)) ?? 0;
+  // Before Kafka 4.0, only the replicas of the user's topics reveal an offline broker.
+  const allOnline = cluster.scope.is_unrestricted ? "All online" : "None reported offline";
+  const partitions = partitionsLink(count(cluster.health.partitions, "partition"), {});
+  const hasInternal = topics.length < cluster.topics.length;
   const unknown = groups.filter((group) => group.lag === null || group.unknown_partitions).length;
   const coverage = count(groups.length, "group") + (unknown ? `, ${unknown} incomplete` : "");
   return [
     heading("Overview", verdict(cluster)),
     scopeNote(cluster),
-    cluster.problems.map((problem) => notice("bad", "Health check failed:", text(problem))),
+    findings(cluster),
     gaps(cluster, "quorum", "offsets", "groups"),
     activity(cluster),
     stats([
-      ["Brokers", `${online} / ${brokers.length}`, offline ? `${offline} offline` : "All online"],
-      ["Topics", integer(topics.length), count(partitions, "partition")],
+      ["Brokers", `${online} / ${brokers.length}`, offline ? `${offline} offline` : allOnline],
+      ["Topics", integer(topics.length), [partitions, hasInternal && " with internal topics"]],
       ["Records/s", compact(total.produced), total.bytes === null ? "" : byteRate(total.bytes)],
       ["Consumer lag", compact(total.lag), coverage],
-      ["Stored", bytes(sum(brokers.map((broker) => broker.bytes))), "Including replicas"],
+      stored(cluster),
     ]),
     el("div.columns", [
       chart("Throughput", "records per second", [
@@ -53,12 +56,10 @@ export function overview(cluster) {
 }
 
 /** @param {Cluster} cluster */
-function verdict(cluster) {
-  const { health, problems } = cluster;
-  if (problems.length) return badge("bad", "Unhealthy");
-  const hasProblem = health.offline || health.under_replicated || health.damaged;
-  const isUnknown = cluster.gaps.quorum && !hasProblem;
-  return isUnknown ? badge("neutral", "Partly checked") : healthBadge(health);
+function stored({ brokers, topics }) {
+  const replicated = sum(brokers.map((it) => it.bytes));
+  if (replicated !== null) return ["Stored", bytes(replicated), "Including replicas"];
+  return ["Stored", bytes(sum(topics.map((it) => it.bytes))), "Without replicas"];
 }
 
 /** @param {Topic[]} topics */

@@ -3,8 +3,9 @@
 import { el } from "../dom.js";
 import { byteRate, bytes, duration, integer, percent } from "../format.js";
 import { table } from "../table.js";
-import { badge, bar, empty, heading, href, text } from "../widgets.js";
+import { badge, bar, card, empty, gaps, heading, href, text } from "../widgets.js";
 import { slowDetail, whenListed } from "./listing.js";
+import { TOPIC_COLUMNS } from "./topics.js";
 
 /** @type {Record<string, [string, import("../format.js").Format]>} */
 const RESOURCES = {
@@ -31,15 +32,31 @@ const STATUSES = /** @type {const} */ ({
   reached: ["bad", "Limit reached"],
 });
 
-/** @param {string} [name] Shows only this tenant. */
-export const tenantsView = (name) => [
+/** @param {Cluster} cluster @param {string} [name] Shows only this tenant. */
+export const tenantsView = (cluster, name) => [
   heading(name || "Tenants"),
   whenListed(slowDetail("tenants"), (all) => {
     const tenants = all.filter((it) => !name || it.name === name);
     const absent = name ? "Tenant not found." : "This cluster has no tenants.";
-    return el("div.card", tenants.length ? usageTable(tenants) : empty(absent));
+    if (!tenants.length) return el("div.card", empty(absent));
+    return [
+      el("div.card.usage", usageTable(tenants)),
+      card("Largest topics", largestTopics(cluster, tenants)),
+      gaps(cluster, "sizes"),
+    ];
   }),
 ];
+
+/** @param {Cluster} cluster @param {Tenant[]} tenants */
+function largestTopics({ topics }, tenants) {
+  const prefixes = new Set(tenants.flatMap((it) => it.topic_prefixes));
+  const lengths = [...new Set([...prefixes].map((it) => it.length))];
+  const rows = topics.filter((it) => lengths.some((end) => prefixes.has(it.name.slice(0, end))));
+  rows.sort((a, b) => (b.bytes ?? -1) - (a.bytes ?? -1));
+  const { name, size, local, remote, byteRate: written, partitions } = TOPIC_COLUMNS;
+  const ifEmpty = "No topics that your ACLs allow you to describe.";
+  return table("topics", rows, [name, size, local, remote, written, partitions], { ifEmpty });
+}
 
 /** @param {Tenant[]} tenants */
 function usageTable(tenants) {
@@ -60,7 +77,7 @@ function usageTable(tenants) {
     {
       title: "Limit",
       format: integer,
-      cell: (it) => it.limit === null ? "None" : it.format(it.limit),
+      cell: (it) => el("span.limit", it.limit === null ? "None" : it.format(it.limit)),
     },
     {
       title: "Utilization",

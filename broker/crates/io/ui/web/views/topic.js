@@ -6,16 +6,16 @@ import { el } from "../dom.js";
 import { byteRate, bytes, compact, integer } from "../format.js";
 import { series } from "../history.js";
 import { table } from "../table.js";
-import {
-  badge, chip, empty, facts, gaps, heading, healthBadge, href, notFound, whenLoaded,
-} from "../widgets.js";
+import { chip, empty, facts, gaps, heading, href, notFound, whenLoaded } from "../widgets.js";
 import { accessTab } from "./acls.js";
 import { isNewTopic } from "./actions.js";
 import { topicConfigs } from "./configs.js";
 import { GROUP_COLUMNS } from "./groups.js";
+import { PARTITION_COLUMNS, topicStatus } from "./partitions.js";
 import { produceTab } from "./produce.js";
 import { recordsTab } from "./records.js";
 import { offersSchemas, subjectTable } from "./schemas.js";
+import { partitionCount } from "./topics.js";
 
 /** @type {{ id: string, label: string, render: (name: string, cluster: Cluster) => Content }[]} */
 const TABS = [
@@ -42,12 +42,14 @@ export function topicView(cluster, name, tabId) {
   const current = TABS.find((tab) => tab.id === tabId) ?? TABS[0];
   return [
     el("div.row.spread", [
-      heading(name, healthBadge(topic), topic.is_internal && chip("neutral", "Internal")),
+      heading(name, topicStatus(topic), topic.is_internal && chip("neutral", "Internal")),
       facts([
-        ["Partitions", integer(topic.partitions)],
+        ["Partitions", partitionCount(topic)],
         ["Replication factor", integer(topic.replication_factor)],
         ["Records", integer(topic.records)],
         ["Size", bytes(topic.bytes)],
+        ["Local", bytes(topic.local_bytes)],
+        ["Remote", bytes(topic.remote_bytes)],
       ]),
     ]),
     gaps(cluster, "offsets"),
@@ -78,28 +80,16 @@ function partitionsTab(topic) {
   return whenLoaded(detail("topics/{topic}/partitions", { topic }), (partitions) =>
     table("partitions", partitions, [
       { title: "Partition", value: (it) => it.index },
-      {
-        title: "Leader",
-        value: (it) => it.leader,
-        cell: (it) => it.leader === null ? badge("bad", "Offline") : `Broker ${it.leader}`,
-      },
-      { title: "Replicas", cell: (it) => it.replicas.map((id) => replica(it, id)) },
+      PARTITION_COLUMNS.status,
+      { ...PARTITION_COLUMNS.leader, value: (it) => it.leader },
+      PARTITION_COLUMNS.replicas,
       { title: "Start offset", value: (it) => it.start, format: integer },
       { title: "End offset", value: (it) => it.end, format: integer },
       { title: "Records/s", value: (it) => it.record_rate, format: compact },
       { title: "Size", value: (it) => it.bytes, format: bytes },
+      { title: "Local", value: (it) => it.local_bytes, format: bytes },
+      { title: "Remote", value: (it) => it.remote_bytes, format: bytes },
     ]));
-}
-
-/** @param {Partition} partition @param {number} id */
-function replica({ isr, adding, removing, damage }, id) {
-  const found = damage.find((it) => it.broker === id);
-  if (found?.is_lost) return chip("bad", `${id} lost records`);
-  if (found?.is_damaged) return chip("warning", `${id} damaged`);
-  if (adding.includes(id)) return chip("accent", `${id} adding`);
-  if (!isr.includes(id)) return chip("warning", `${id} out of sync`);
-  if (removing.includes(id)) return chip("neutral", `${id} removing`);
-  return chip("neutral", found ? `${id} repaired` : String(id));
 }
 
 /** @param {string} name @param {Cluster} cluster */

@@ -19,6 +19,7 @@ const cases = (tenant, suffix = "new") => ({
   "GET /api/routes": {},
   "GET /api/features": {},
   "GET /api/cluster": { shows: `${tenant}.app` },
+  "GET /api/partitions": { query: "?broker=1", shows: `${tenant}.orders` },
   "GET /api/brokers/{broker}/configs": { status: 403 },
   "GET /api/topics/{topic}/partitions": { shows: "leader" },
   "GET /api/topics/{topic}/configs": { query: "?all=true", shows: "retention.ms" },

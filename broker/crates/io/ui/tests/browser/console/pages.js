@@ -11,6 +11,8 @@ import { asUser, cli } from "./fixture.js";
 const TENANT_PAGES = {
   overview: "shop.",
   brokers: "zone-c",
+  "brokers/1": "shop.orders",
+  partitions: "shop.orders",
   topics: "shop.orders",
   "topics/shop.orders/records": "shop-order-2",
   "topics/shop.orders/partitions": "End offset",
@@ -35,7 +37,7 @@ const ADMIN_PAGES = {
   tenants: "bank",
   links: "old-cluster",
   "links/old-cluster": "legacy",
-  backups: "Recovery point",
+  backups: "Completed",
 };
 
 /** Subtests let one run report the problems of every page. */
@@ -67,6 +69,16 @@ test("offers a tenant only pages that it can use", () => asUser("alice", "#/", a
   await see(page, ".tabs", "Records");
   assert.doesNotMatch(await page.innerText("main"), /Access|needs an ACL/);
 }));
+
+test("shows a tenant's limits on a phone, and its largest topics", () =>
+  asUser("alice", "#/tenants/shop", async (page) => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    await see(page, "[aria-label=topics] tr", /shop\.orders\d/);
+    for (const selector of [".limit", ".usage .badge"]) {
+      const { x, width } = await page.locator(selector).first().boundingBox();
+      assert.ok(x + width <= 390, selector);
+    }
+  }));
 
 test("shows no inter-broker address", () => asUser("alice", "#/brokers", async (page) => {
   await see(page, "tr", /Online.*zone-c/);
