@@ -60,13 +60,14 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
 
 /// Probes the brokers and the quorum, and finds the cluster's problems.
 async fn check(cluster: &Cluster, metadata: &Metadata) -> Report {
-    let moves = cluster.moves(metadata).await;
     let mut health = cluster.health(metadata, None, cause).await;
     let note = Box::pin(cluster.recheck_sole_broker(metadata, &mut health, cause)).await;
     let request = DescribeLogDirsRequest { topics: None };
     let rerouted = note.as_ref().and(cluster.bootstrap().first()).map(|to| reroute(metadata, to));
     let reachable = rerouted.as_ref().unwrap_or(metadata);
     let log_dirs = cluster.describe_log_dirs(reachable, &request).await;
+    // Without a quorum, this blocks its connection, so the probes come first.
+    let moves = cluster.moves(metadata).await;
     let diagnosis = Box::pin(cluster.diagnose(reachable, &moves, &log_dirs)).await;
     let mut report = report(metadata, &moves, &disks(&log_dirs), &diagnosis);
     report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
