@@ -60,12 +60,12 @@ pub(super) fn bad_line(cli: &Cli<'_>) -> Result<()> {
 
 /// Batches are split to fit the topic. A record that cannot fit reports where to resume.
 pub(super) fn small_batches(cli: &Cli<'_>) -> Result<()> {
-    cli.run("topic create narrow --partitions 1 --set max.message.bytes=1000")?;
+    cli.run("topic create small-batches --partitions 1 --set max.message.bytes=1000")?;
     let lines: String = (0..1000).map(|number| format!("{number}\n")).collect();
-    let sent = cli.run_with_input("produce narrow", &format!("{lines}{:1000}\nlast\n", 0));
+    let sent = cli.run_with_input("produce small-batches", &format!("{lines}{:1000}\nlast\n", 0));
     let error = sent.err().context("a record that is too large was sent")?.to_string();
     ensure!(error.contains("--skip-lines 1000.") && !error.contains("may have"), "{error}");
-    let found = cli.run("consume narrow -e")?;
+    let found = cli.run("consume small-batches -e")?;
     ensure!(found == lines, "read {found:?}");
     Ok(())
 }
