@@ -304,7 +304,7 @@ spec:
                 - message: 'has an unknown field: use only passwordFrom, provider, revoke, rotation, serviceAccounts, type'
                   rule: 'size(dyn(self)) <= 1 + (has(dyn(self).passwordFrom) ? 1 : 0) + (has(dyn(self).provider) ? 1 : 0) + (has(dyn(self).revoke) ? 1 : 0) + (has(dyn(self).rotation) ? 1 : 0) + (has(dyn(self).serviceAccounts) ? 1 : 0)'
               clusterRef:
-                description: The KafkaCluster that the user belongs to. Immutable.
+                description: The KafkaCluster that the user belongs to. After a change, the Secret keeps its password, and is updated once that cluster has the user. The previous cluster keeps the user's access until you raise `authentication.revoke` or delete this resource.
                 properties:
                   name:
                     description: Name of the KafkaCluster.
@@ -321,9 +321,6 @@ spec:
                 required:
                 - name
                 type: object
-                x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it. If this KafkaUser was never Ready, delete it and apply it again'
-                  rule: self == oldSelf
               groupConfigs:
                 additionalProperties:
                   additionalProperties:
@@ -459,6 +456,24 @@ spec:
               certificateExpires:
                 description: The expiry time of the certificate in the Secret, if any. The operator renews it four months earlier.
                 type: string
+              clusterRef:
+                description: The KafkaCluster that this status describes.
+                properties:
+                  name:
+                    description: Name of the KafkaCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               conditions:
                 default: []
                 description: The user's conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning` only while true.
@@ -527,6 +542,24 @@ spec:
                 items:
                   type: string
                 type: array
+              movedFrom:
+                description: The KafkaCluster of the user before `spec.clusterRef` changed. Set until the Secret is for the current cluster.
+                properties:
+                  name:
+                    description: Name of the KafkaCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               observedGeneration:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
@@ -563,6 +596,8 @@ spec:
         title: KafkaUser
         type: object
         x-kubernetes-validations:
+        - message: 'clusterRef cannot change until the operator has set status.clusterRef: upgrade the operator, or wait for it'
+          rule: self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || has(oldSelf.status.clusterRef) || !has(oldSelf.status.secretName)
         - message: 'userName cannot change: clients would lose access. Restore it, or create another KafkaUser'
           rule: 'has(self.spec.authentication.serviceAccounts) || has(oldSelf.spec.authentication.serviceAccounts) || (has(self.spec.userName) ? self.spec.userName : self.metadata.name) == (has(oldSelf.spec.userName) ? oldSelf.spec.userName : oldSelf.metadata.name)'
         - message: 'the current ServiceAccount would lose access: add it to authentication.serviceAccounts. A later update can remove it'

@@ -2615,7 +2615,7 @@ spec:
                   rule: self.exists(p, 'controller' in p.roles && p.replicas > 0)
                 - message: 'a cluster needs brokers: give a pool with replicas the role broker'
                   rule: self.exists(p, 'broker' in p.roles && p.replicas > 0)
-                - message: 'node pools have overlapping node IDs: give each pool its own range, for example with firstNodeId: 100'
+                - message: 'node pools have overlapping node IDs: set one pool''s firstNodeId above the IDs of all others, with room for them to grow'
                   rule: self.all(a, self.all(b, a.name == b.name || a.firstNodeId + a.replicas <= b.firstNodeId || b.firstNodeId + b.replicas <= a.firstNodeId))
               ocnfig:
                 description: 'Not supported: use config.'
@@ -3650,7 +3650,7 @@ spec:
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40
         - message: 'the cluster name and a pool name form pod names and must not exceed 51 characters together: shorten one of them'
           rule: self.spec.nodePools.all(p, size(self.metadata.name) + size(p.name) <= 51)
-        - message: 'a pool cannot take over the node IDs of a pool that it replaces, because both run until the replicas have moved: give it its own range, for example with firstNodeId: 100'
+        - message: 'a pool cannot take over the node IDs of a pool that it replaces, because both run until the replicas have moved: set its firstNodeId above the IDs of all old and new pools'
           rule: oldSelf.spec.nodePools.all(o, o.replicas == 0 || self.spec.nodePools.exists(n, n.name == o.name && n.replicas > 0) || self.spec.nodePools.all(n, n.replicas == 0 || n.firstNodeId + n.replicas <= o.firstNodeId || o.firstNodeId + o.replicas <= n.firstNodeId) || !(!has(oldSelf.status) || !has(oldSelf.status.nodePools) || oldSelf.status.nodePools.exists(s, s.name == o.name && (!has(s.disks) || s.disks > 0)) || ('controller' in o.roles && (!has(oldSelf.status.quorumFormed) || !oldSelf.status.quorumFormed))))
         - message: 'a controller pool cannot be removed before the quorum has formed: wait until the cluster is ready, or delete it'
           rule: (has(oldSelf.status) && has(oldSelf.status.quorumFormed) && oldSelf.status.quorumFormed) || oldSelf.spec.nodePools.all(o, !('controller' in o.roles) || self.spec.nodePools.exists(n, n.name == o.name))

@@ -65,7 +65,7 @@ spec:
             description: The desired state of a subject.
             properties:
               clusterRef:
-                description: The KafkaCluster, which must have `schemaRegistry`. Immutable.
+                description: The KafkaCluster, which must have `schemaRegistry`. After a change, the subject in the previous cluster is kept.
                 properties:
                   name:
                     description: Name of the KafkaCluster.
@@ -82,9 +82,6 @@ spec:
                 required:
                 - name
                 type: object
-                x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it. If this KafkaSchema was never Ready, delete it and apply it again'
-                  rule: self == oldSelf
               compatibility:
                 description: The compatibility level of the subject, which is set before the schema is registered. If omitted, the operator does not manage it, and a new subject inherits the registry's level (`BACKWARD` by default). Removing the field restores the inherited level.
                 enum:
@@ -193,6 +190,24 @@ spec:
                 type: Ready
             description: The observed state of the subject.
             properties:
+              clusterRef:
+                description: The KafkaCluster that this status describes.
+                properties:
+                  name:
+                    description: Name of the KafkaCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               compatibility:
                 description: The compatibility level that this resource has set on the subject, if any.
                 type: string
@@ -268,6 +283,8 @@ spec:
         title: KafkaSchema
         type: object
         x-kubernetes-validations:
+        - message: 'clusterRef cannot change until the operator has set status.clusterRef: upgrade the operator, or wait for it'
+          rule: self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || has(oldSelf.status.clusterRef) || !has(oldSelf.status.id)
         - message: 'subject cannot change: restore it, or create another KafkaSchema'
           rule: '(has(self.spec.subject) ? self.spec.subject : self.metadata.name) == (has(oldSelf.spec.subject) ? oldSelf.spec.subject : oldSelf.metadata.name)'
     selectableFields:

@@ -44,7 +44,7 @@ spec:
       jsonPath: .status.underReplicated
       name: Under-Replicated
       type: integer
-    - description: Approximate size, counting one replica per partition
+    - description: Approximate size of one replica, including the bucket
       jsonPath: .status.usage.size
       name: Size
       type: string
@@ -58,6 +58,10 @@ spec:
       name: Bytes-Out
       priority: 1
       type: integer
+    - description: Whether the operator leaves the topic unchanged
+      jsonPath: .status.paused
+      name: Paused
+      type: boolean
     - description: Reason why reconciliation is stalled, if it is
       jsonPath: .status.conditions[?(@.type=="Stalled")].reason
       name: Stalled
@@ -79,7 +83,7 @@ spec:
             description: The desired state of a Kafka topic.
             properties:
               clusterRef:
-                description: The KafkaCluster that the topic belongs to. Immutable.
+                description: The KafkaCluster that the topic belongs to. After a change, the resource adopts the topic of that cluster, and never creates it. The topic in the previous cluster is kept.
                 properties:
                   name:
                     description: Name of the KafkaCluster.
@@ -96,9 +100,6 @@ spec:
                 required:
                 - name
                 type: object
-                x-kubernetes-validations:
-                - message: 'clusterRef cannot change: restore it. If this KafkaTopic was never Ready, delete it and apply it again'
-                  rule: self == oldSelf
               config:
                 additionalProperties:
                   x-kubernetes-int-or-string: true
@@ -242,6 +243,24 @@ spec:
                 type: Ready
             description: The observed state of the topic.
             properties:
+              clusterRef:
+                description: The KafkaCluster that this status describes.
+                properties:
+                  name:
+                    description: Name of the KafkaCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               conditions:
                 default: []
                 description: The topic's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while true.
@@ -294,6 +313,24 @@ spec:
                 items:
                   type: string
                 type: array
+              movedFrom:
+                description: The KafkaCluster that had the topic before `spec.clusterRef` changed. Set until the resource adopts a topic again.
+                properties:
+                  name:
+                    description: Name of the KafkaCluster.
+                    maxLength: 40
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  namespace:
+                    description: Namespace of the KafkaCluster. Defaults to the namespace of this resource. A different namespace must contain a KafkaTenant that grants access.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
               observedGeneration:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
@@ -302,6 +339,9 @@ spec:
                 description: The current number of partitions.
                 format: int32
                 type: integer
+              paused:
+                description: Whether the annotation `kafka.barnabas.dev/paused` keeps the operator from creating or changing the topic.
+                type: boolean
               replicas:
                 description: The current replication factor.
                 format: int32
@@ -327,8 +367,16 @@ spec:
                     description: Bytes consumed per second.
                     format: int64
                     type: integer
+                  localBytes:
+                    description: The bytes on the volumes, counting one replica of each partition.
+                    format: int64
+                    type: integer
                   recordsInPerSecond:
                     description: Records produced per second.
+                    format: int64
+                    type: integer
+                  remoteBytes:
+                    description: The bytes in the bucket, some of which may be on the volumes too. Absent if the brokers do not report them; `sizeBytes` then counts only the volumes.
                     format: int64
                     type: integer
                   sampleTime:
@@ -339,7 +387,7 @@ spec:
                     description: '`sizeBytes` as a rounded quantity, such as `1.5Gi`.'
                     type: string
                   sizeBytes:
-                    description: The size of all partitions, counting one replica of each.
+                    description: The size of the retained records on the volumes or in the bucket, counting each once.
                     format: int64
                     type: integer
                 required:
@@ -353,6 +401,8 @@ spec:
         title: KafkaTopic
         type: object
         x-kubernetes-validations:
+        - message: 'clusterRef cannot change until the operator has set status.clusterRef: upgrade the operator, or wait for it'
+          rule: self.spec.clusterRef == oldSelf.spec.clusterRef || !has(oldSelf.status) || has(oldSelf.status.clusterRef) || !has(oldSelf.status.topicId)
         - message: 'the name is too long for a Kafka topic: set spec.topicName (249 characters at most)'
           rule: has(self.spec.topicName) || (size(self.metadata.name) <= 249 && self.metadata.name != '.')
         - message: 'topicName cannot change: Kafka cannot rename topics. Restore it. If this KafkaTopic was never Ready, delete it and apply it again'
