@@ -199,7 +199,9 @@ test("explains lag with the numbers of the CLI", async () => {
   cli("group reset billing --topic orders -p 0 --to 75");
   cli("group reset billing --topic orders -p 1 --to 10");
   cli("topic trim orders -p 1 --to 30");
-  const consumer = ["-b", bootstrap, "-X", "client.id=biller", "-X", "enable.auto.commit=false"];
+  // kcat takes `enable.auto.commit` for the topic property of that name, and commits anyway.
+  const noCommits = ["-X", "enable.auto.offset.store=false"];
+  const consumer = ["-b", bootstrap, "-X", "client.id=biller", ...noCommits];
   const { child } = await start("kcat", [...consumer, "-G", "billing", "orders"], /assigned/);
   await open("groups/billing", async (page) => {
     await see(page, "tr", /orders051 h \d+ min7580biller.*Offset 75/);
