@@ -26,9 +26,13 @@ fn start() -> (Process, TempDir) {
 }
 
 fn get(dev: &Process, server: &str, path: &str, header: &str) -> Value {
+    send(dev, server, &format!("GET {path}"), header, "")
+}
+
+fn send(dev: &Process, server: &str, target: &str, header: &str, body: &str) -> Value {
     let (address, headers) = (dev.address(server).unwrap(), format!("{header}\r\n"));
-    let response = http::send(address, &format!("GET {path}"), &headers, "").unwrap();
-    assert!(response.starts_with("HTTP/1.1 200"), "{path}: {response}");
+    let response = http::send(address, target, &headers, body).unwrap();
+    assert!(response.starts_with("HTTP/1.1 200"), "{target}: {response}");
     response.split_once("\r\n\r\n").unwrap().1.parse().unwrap()
 }
 
@@ -80,7 +84,11 @@ fn ui_shows_records_and_marks_aborted_ones() {
         let get = |path: &str| {
             get(&dev, "Topics", &format!("/api/topics/{}/{path}", topic.name), "x-barnabas-ui: 1")
         };
-        let newest = get("records")["records"].take();
+        let committed = topic.records.iter().filter(|it| it.commits != Some(false)).count();
+        assert_eq!(get("records")["records"].as_array().unwrap().len(), committed);
+        let scan = format!("POST /api/topics/{}/scan", topic.name);
+        let all = r#"{"start": "latest", "backward": true, "uncommitted": true}"#;
+        let newest = send(&dev, "Topics", &scan, "x-barnabas-ui: 1", all)["records"].take();
         assert_eq!(newest.as_array().unwrap().len(), topic.records.len(), "{newest}");
         for (at, record) in topic.records.iter().rev().enumerate() {
             let whole = get(&format!("record?partition=0&offset={}", record.offset));
