@@ -481,6 +481,7 @@ mod tests {
             name.starts_with("barnabas_backup_")
                 || name.starts_with("barnabas_bucket_")
                 || name.starts_with("barnabas_damage")
+                || name.starts_with("barnabas_log_dir_")
                 || name.starts_with("barnabas_lost_offset_")
                 || name.starts_with("barnabas_sweeper_")
                 || name.starts_with("barnabas_tiered_storage_")
