@@ -16,7 +16,6 @@ use crate::scenario::tenant::Tenant;
 use crate::scenario::user::User;
 
 const POOL: &str = "  - {name: brokers, storage: {size: 1Gi}}
-  schemaRegistry: {}
   config: {offsets.topic.num.partitions: 3}
 ";
 const RECORDS: &str = "first\nsecond\n";
@@ -57,13 +56,17 @@ fn recover(
     let mut backup = backup_spec();
     // The restore fails if its backup expires.
     backup["generations"] = json!(100);
-    start(source, SOURCE, teams, &format!("  tieredStorage: {}\n", store.spec("first", &backup)))?;
+    let bucket = store.spec("first", &backup);
+    start(source, SOURCE, teams, &format!("  schemaRegistry: {{}}\n  tieredStorage: {bucket}\n"))?;
     let [shop, billing, search] = teams;
     let old = [shop.fill(source)?, billing.fill(source)?, search.fill(source)?];
     await_backup(source, SOURCE)?;
 
     let (bucket, from) = (store.spec("second", &json!({})), json!({"url": url("first")}));
-    start(target, RESTORED, teams, &format!("  tieredStorage: {bucket}\n  restoreFrom: {from}\n"))?;
+    let more = format!(
+        "  schemaRegistry: {{takeover: true}}\n  tieredStorage: {bucket}\n  restoreFrom: {from}\n"
+    );
+    start(target, RESTORED, teams, &more)?;
     await_phase(target, RESTORED, &["Independent"])?;
     for (team, old) in teams.iter().zip(&old) {
         team.follow(target, old)?;
