@@ -68,7 +68,8 @@ fn mismatch(protocol: SecurityProtocol) -> String {
     };
     format!(
         "Check that the listener's security.protocol is {}.{certificate} If your tenant is at its \
-         connection limit, close idle clients.",
+         connection limit, close idle clients. If your user may be blocked, ask an administrator \
+         to check `barnabas user blocks`.",
         protocol.name()
     )
 }
@@ -94,6 +95,7 @@ mod tests {
         let closed = Cause::from_error(&ErrorKind::UnexpectedEof.into());
         assert!(advice(closed).contains("security.protocol is SASL_SSL"));
         assert!(advice(closed).contains("connection limit"));
+        assert!(advice(closed).contains("barnabas user blocks"));
         assert!(closed.advice(SecurityProtocol::Plaintext).contains("set security.protocol"));
     }
 }
