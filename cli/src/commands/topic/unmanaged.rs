@@ -55,12 +55,16 @@ fn is_reserved(topic: &str) -> bool {
 }
 
 /// The topics that `resources` name in the KafkaCluster `cluster` of the namespace `home`. Unlike
-/// the operator, this counts a KafkaTopic without a grant, which its team may get back.
+/// the operator, this counts a KafkaTopic without a grant, which its team may get back, and one that
+/// has left without finding the topic elsewhere, as after a typo.
 fn claimed<'a>(resources: &'a [DynamicObject], cluster: &str, home: &str) -> BTreeSet<&'a str> {
     let topic = |resource: &'a DynamicObject| {
         let (metadata, spec) = (&resource.metadata, &resource.data["spec"]);
-        let namespace = spec["clusterRef"]["namespace"].as_str().or(metadata.namespace.as_deref());
-        let is_here = spec["clusterRef"]["name"] == cluster && namespace == Some(home);
+        let is_here =
+            [&spec["clusterRef"], &resource.data["status"]["movedFrom"]].iter().any(|it| {
+                let namespace = it["namespace"].as_str().or(metadata.namespace.as_deref());
+                it["name"] == cluster && namespace == Some(home)
+            });
         let leaves_topic =
             metadata.deletion_timestamp.is_some() && spec["deletionPolicy"] != "Delete";
         let name = spec["topicName"].as_str().or(metadata.name.as_deref());
@@ -125,7 +129,10 @@ mod tests {
             }
             serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
         };
+        let mut misspelled = resource("kafka", "typo", json!({"clusterRef": {"name": "evnts"}}));
+        misspelled.data["status"] = json!({"movedFrom": shared});
         let resources = [
+            misspelled,
             resource("kafka", "own", json!({"clusterRef": local})),
             resource("shop", "orders", json!({"clusterRef": shared, "topicName": "shop.orders"})),
             resource("shop", "other-namespace", json!({"clusterRef": local})),
@@ -133,7 +140,7 @@ mod tests {
             resource("shop", "deleted-retained", json!({"clusterRef": shared})),
             resource("shop", "deleted", json!({"clusterRef": shared, "deletionPolicy": "Delete"})),
         ];
-        let expected = BTreeSet::from(["deleted", "own", "shop.orders"]);
+        let expected = BTreeSet::from(["deleted", "own", "shop.orders", "typo"]);
         assert_eq!(claimed(&resources, "events", "kafka"), expected);
     }
 
