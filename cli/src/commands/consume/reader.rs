@@ -13,6 +13,7 @@ use super::tail;
 use crate::cluster::position::{Ends, Position, await_ends, locate};
 use crate::cluster::{Cluster, Isolation, Partition};
 use crate::error::{Error, Result};
+use crate::text::print_note;
 
 pub(super) type Offsets = BTreeMap<Partition, i64>;
 
@@ -87,6 +88,9 @@ impl<'a> Reader<'a> {
             };
             starts.extend(ranges.into_iter().map(|(partition, range)| (partition, range.start)));
         }
+        if let Some(note) = deletion_note(selection.from, &starts) {
+            print_note(&note);
+        }
         let mut ends = None;
         if let Some(until) = selection.until {
             let all: Vec<Partition> = starts.keys().cloned().collect();
@@ -154,5 +158,26 @@ impl<O: Output> Sink for Tracker<'_, O> {
 
     async fn flush(&mut self) -> Result<()> {
         self.reader.flush(self.output).await
+    }
+}
+
+/// Explains a read that starts after the requested offset.
+fn deletion_note(from: Position, starts: &Offsets) -> Option<String> {
+    let Position::Offset(wanted) = from else { return None };
+    let ((topic, index), start) = starts.iter().find(|(_, start)| **start > wanted)?;
+    Some(format!("offset {wanted} was deleted from {topic}-{index}, which starts at {start}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notes_a_deleted_start_offset() {
+        let starts = Offsets::from([(("orders".to_owned(), 0), 90)]);
+        let note = deletion_note(Position::Offset(80), &starts).unwrap();
+        assert_eq!(note, "offset 80 was deleted from orders-0, which starts at 90");
+        assert_eq!(deletion_note(Position::Offset(90), &starts), None);
+        assert_eq!(deletion_note(Position::Start, &starts), None);
     }
 }
