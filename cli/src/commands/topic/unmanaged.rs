@@ -60,11 +60,11 @@ fn is_reserved(topic: &str) -> bool {
 fn claimed<'a>(resources: &'a [DynamicObject], cluster: &str, home: &str) -> BTreeSet<&'a str> {
     let topic = |resource: &'a DynamicObject| {
         let (metadata, spec) = (&resource.metadata, &resource.data["spec"]);
-        let is_here =
-            [&spec["clusterRef"], &resource.data["status"]["movedFrom"]].iter().any(|it| {
-                let namespace = it["namespace"].as_str().or(metadata.namespace.as_deref());
-                it["name"] == cluster && namespace == Some(home)
-            });
+        let clusters = [&spec["clusterRef"], &resource.data["status"]["movedFrom"]];
+        let is_here = clusters.iter().any(|it| {
+            let namespace = it["namespace"].as_str().or(metadata.namespace.as_deref());
+            it["name"] == cluster && namespace == Some(home)
+        });
         let leaves_topic =
             metadata.deletion_timestamp.is_some() && spec["deletionPolicy"] != "Delete";
         let name = spec["topicName"].as_str().or(metadata.name.as_deref());
