@@ -55,8 +55,8 @@ fn is_reserved(topic: &str) -> bool {
 }
 
 /// The topics that `resources` name in the KafkaCluster `cluster` of the namespace `home`. Unlike
-/// the operator, this counts a KafkaTopic without a grant, which its team may get back, and one that
-/// has left without finding the topic elsewhere, as after a typo.
+/// the operator, this counts a KafkaTopic without a grant, which its team may get back, and one
+/// that has left without finding the topic elsewhere, as after a typo.
 fn claimed<'a>(resources: &'a [DynamicObject], cluster: &str, home: &str) -> BTreeSet<&'a str> {
     let topic = |resource: &'a DynamicObject| {
         let (metadata, spec) = (&resource.metadata, &resource.data["spec"]);
